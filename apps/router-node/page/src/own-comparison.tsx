@@ -14,6 +14,8 @@ const MIX_NOTE =
   'Apart from the requests, the values are weighted to the same mix of tasks and rounds, so they can differ from your ' +
   'plain averages. A difference is highlighted if chance does not explain it. Prompts, hosts and the hours within a ' +
   'round can still differ.';
+const CARRIED_NOTE =
+  'A row uses them only if it has no other values. It is then never highlighted, because the model may have changed in that time.';
 const UNMATCHED_NOTE = 'If the others have too little matching data for a measure, your value is not weighted.';
 
 export function OwnComparisonTable({ model, rounds, latestRound }: OwnComparisonProps): JSX.Element {
@@ -28,7 +30,7 @@ export function OwnComparisonTable({ model, rounds, latestRound }: OwnComparison
 }
 
 function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element {
-  const { model, rounds, own, others } = comparison;
+  const { model, rounds, own, others, carried_since: since } = comparison;
   if (!own)
     return (
       <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
@@ -69,6 +71,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         Both sides cover all published tasks and rounds in which you used {model} ({formatRounds(rounds.length)}).{' '}
         {others ? MIX_NOTE : 'The other members had too few requests for the noise.'}
         {others && rows.some((row) => !row.others) ? ` ${UNMATCHED_NOTE}` : ''}
+        {since ? ` Carried values reach back to ${since.slice(0, 10)}. ${CARRIED_NOTE}` : ''}
         {uncompared.length > 0
           ? ` These tasks have too little data to compare latency or speed: ${uncompared.join(', ')}.`
           : ''}

@@ -10,6 +10,7 @@ import {
   type MeasureName,
   readKnotCounts,
   selectKnots,
+  type SpanStarts,
   sumKnots,
 } from '@secagg/schema/internal';
 
@@ -25,6 +26,8 @@ type SideName = 'own' | 'others';
 export interface Stratum {
   readonly round: number;
   readonly task: string;
+  /** Present if the round carried any of the pair's values. */
+  readonly spans?: SpanStarts | undefined;
   readonly own: Float64Array;
   readonly others: Float64Array;
   /** The variance of the noise on each element of `others`. */

@@ -38,13 +38,21 @@ const MIN_LATENCY_S = 0.001;
 /** The results for some strata of one model, by the name of the quantity. */
 interface Measurements {
   readonly commonMix: OwnComparison['common_mix'];
-  readonly differences: ReadonlyMap<ComparedQuantity, Difference>;
+  readonly differences: ReadonlyMap<ComparedQuantity, Difference & Pick<Sides, 'isCarried'>>;
 }
 
 /** One task's served comparison, and the differences from which it was derived. */
 export interface TaskResult {
   readonly comparison: OwnTaskComparison;
   readonly measured: Measurements['differences'];
+}
+
+/** Both sides of one measure, with a common mix. */
+interface Sides {
+  readonly own: Side;
+  readonly others: Side;
+  readonly weightError: number;
+  readonly isCarried: boolean;
 }
 
 type Decode = (totals: Totals) => Side | undefined;
@@ -66,9 +74,11 @@ export function compareWithOthers<Round extends PoolableRound>(
   const [latest] = rounds;
   const decode = createDecoder(model, latest);
   const { commonMix, differences } = measureStrata(model, latest, strata, listComparedQuantities(latest.layout.fields));
+  const sinceMs = Math.min(...strata.flatMap(({ spans = {} }) => Object.values(spans)));
   return {
     model,
     rounds: [...new Set(strata.map(({ round }) => round))],
+    ...(Number.isFinite(sinceMs) && { carried_since: new Date(sinceMs).toISOString() }),
     own: decode(addStrata(strata, 'own'))?.profile ?? null,
     others: decode(addStrata(strata, 'others'))?.profile ?? null,
     common_mix: commonMix,
@@ -140,21 +150,40 @@ function measureStrata(
 ): Measurements {
   const decode = createDecoder(model, latest);
   const commonMix: Measurements['commonMix'] = {};
-  const differences = new Map<ComparedQuantity, Difference>();
+  const differences = new Map<ComparedQuantity, Difference & Pick<Sides, 'isCarried'>>();
   for (const quantity of quantities) {
     const measure = getMeasure(quantity);
-    const mix = computeCommonMix(strata, latest.layout.fields, measure);
-    const own = mix && decode(mix.own);
-    const others = mix && decode(mix.others);
-    if (!own || !others || isUnreported(own, measure)) continue;
+    const sides = mixSides(strata, latest, measure, decode);
+    if (!sides) continue;
+    const { own, others, weightError, isCarried } = sides;
     for (const { name: shown } of QUANTITIES.filter((entry) => entry.measure === measure)) {
       const values = readCommonValues(own, others, shown);
       if (values) commonMix[shown] = values;
     }
-    const difference = measureDifference({ ...own, weightError: mix.weightError }, others, quantity);
-    if (difference) differences.set(quantity, difference);
+    const difference = measureDifference({ ...own, weightError }, others, quantity);
+    if (difference) differences.set(quantity, { ...difference, isCarried });
   }
   return { commonMix, differences };
+}
+
+/**
+ * Uses carried values only if the others are not enough. The two sides can have used a model in different parts of a
+ * span, so a change of the model would look like a difference between them.
+ */
+function mixSides(
+  strata: readonly Stratum[],
+  { layout }: PoolableRound,
+  measure: MeasureName,
+  decode: Decode,
+): Sides | undefined {
+  const mixStrata = (selected: readonly Stratum[], isCarried: boolean): Sides | undefined => {
+    const mix = selected.length > 0 ? computeCommonMix(selected, layout.fields, measure) : undefined;
+    const [own, others] = mix ? [decode(mix.own), decode(mix.others)] : [];
+    if (!mix || !own || !others || isUnreported(own, measure)) return undefined;
+    return { own, others, weightError: mix.weightError, isCarried };
+  };
+  const single = strata.filter(({ spans }) => spans?.[measure === 'quality' ? 'scores' : 'requests'] === undefined);
+  return mixStrata(single, false) ?? (single.length < strata.length ? mixStrata(strata, true) : undefined);
 }
 
 /** A measure that remained encrypted is absent on both sides, because the gateway's part cannot be subtracted from it. */
@@ -162,13 +191,13 @@ function listStrata(model: string, round: PoolableRound, part: Float64Array | un
   const { layout, source } = round;
   const { sums, noiseVariance } = source;
   const scores = layout.fields.findIndex(({ name }) => name === 'quality_samples');
-  return listOwnPairs(round, part, model).map(({ task, own: contributed, start }) => {
+  return listOwnPairs(round, part, model).map(({ key, task, own: contributed, start }) => {
     const index = start / layout.fields.length;
     const closed = listClosedOffsets(layout, sums, index);
     const own = contributed.map((units, f) => (closed.includes(f) ? 0 : units));
     const others = own.map((units, f) => sums[start + f] - units);
     if (scores >= 0) others[scores] -= Math.round(estimateScoreBias(layout, source, index));
-    return { round: round.round, task, own, others, noiseVariance };
+    return { round: round.round, task, spans: round.spans?.[key], own, others, noiseVariance };
   });
 }
 
@@ -193,9 +222,10 @@ function describeDifferences(
   differences: Measurements['differences'],
   tests?: ReadonlyMap<ComparedQuantity, number>,
 ): Record<string, OwnDifference> {
-  const entries = [...differences].map(([quantity, { value, low, high, score }]) => {
+  const entries = [...differences].map(([quantity, { value, low, high, score, isCarried }]) => {
     const limit = computeBonferroniLimit(FALSE_POSITIVE_RATE, tests?.get(quantity) ?? 1);
-    return [quantity, { value, low: toBound(low), high: toBound(high), is_clear: Math.abs(score) > limit }] as const;
+    const verdict = isCarried ? { is_clear: false, is_carried: true as const } : { is_clear: Math.abs(score) > limit };
+    return [quantity, { value, low: toBound(low), high: toBound(high), ...verdict }] as const;
   });
   return Object.fromEntries(entries);
 }

@@ -15,7 +15,7 @@ import { poolQuality, type QualityEvidence, type ScoredPair } from './quality';
 import { refineRareFailures } from './rare-failures';
 import { createReader, readCellFromResult, toRatio } from './round-cells';
 import { RatioPool } from './round-pooling';
-import { type RoundWeight, type RoundWeights, weighAge, weighRounds } from './round-weights';
+import { getCarriedMs, getValueAge, type RoundWeight, type RoundWeights, weighAge, weighRounds } from './round-weights';
 import { gatherScores, listScoredRounds, type ScoredRound, weighScore } from './score-evidence';
 import { predictFromOtherPairs } from './success-pooling';
 
@@ -90,7 +90,10 @@ function poolSuccesses(
   options: PriorOptions,
 ): Pick<Catalogue, 'uses' | 'dips' | 'others'> {
   const uses = weighRounds(evidence.rounds);
-  const dips = findBriefDips(evidence.rounds, readSuccesses);
+  // A low rate throughout a span is not brief.
+  const dips = findBriefDips(evidence.rounds, (round) =>
+    readSuccesses(round).filter(([key]) => getCarriedMs(round, key, 'requests') === 0),
+  );
   const sums = sumSuccesses(keys, { ...evidence, uses, dips }, options);
   const broad = predictFromOtherPairs(sums, { alpha: options.prior_alpha, beta: options.prior_beta });
   return { uses, dips, others: indexByKey(keys, refineRareFailures(sums, broad)) };
@@ -131,12 +134,12 @@ export function sumSuccesses(
   for (const round of rounds) {
     // Skip totals from other cohorts, so that a malicious router there affects only the pair that it falsifies.
     if (round.cluster === TOTALS) continue;
-    const ageWeight = weighAge(nowMs - round.timeMs, options);
     const roundWeight = uses.get(round) as RoundWeight;
     for (const [key, ratio] of readSuccesses(round)) {
       const index = indexOfKey.get(key);
       if (index === undefined || dips?.get(key)?.has(round)) continue;
       const total = totals[index];
+      const ageWeight = weighAge(getValueAge(round, key, 'requests', nowMs), options);
       if (isExact(ratio)) {
         total.count += ageWeight * Math.max(0, ratio.count);
         total.successes += ageWeight * Math.max(0, ratio.sum);

@@ -23,7 +23,7 @@ import { type Beta, type Prior, type PriorOptions, type PriorState, selectEstima
 import { countScores, hasScores } from './quality';
 import { readCellFromResult, readCellFromSums } from './round-cells';
 import { poolRatios, type WeightedCell } from './round-pooling';
-import { type RoundWeight, weighAge, weighRounds } from './round-weights';
+import { getValueAge, type RoundWeight, weighAge, weighRounds } from './round-weights';
 import { gatherScores, listScoredRounds } from './score-evidence';
 import { estimateVolume } from './volume';
 
@@ -104,7 +104,7 @@ function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions,
   const cappedSuccess = capMass(success, options.max_mass);
 
   const measured = cells.filter(isMeasured);
-  const volume = estimateVolume(cells);
+  const volume = estimateVolume(key, cells);
   const latestMs = measured.reduce((latest, { round }) => Math.max(latest, round.timeMs), 0);
   const outputTokens = catalogue?.outputTokens?.get(key);
   return {
@@ -212,7 +212,7 @@ function collectCells(key: string, { rounds, nowMs, catalogue }: KeyEvidence, op
     const cell = cellOf(round, key);
     if (!cell) continue;
     const roundWeight = roundWeights.get(round) as RoundWeight;
-    cells.push({ cell, round, roundWeight, ageWeight: weighAge(nowMs - round.timeMs, options) });
+    cells.push({ cell, round, roundWeight, ageWeight: weighAge(getValueAge(round, key, 'requests', nowMs), options) });
   }
   return cells;
 }

@@ -4,7 +4,7 @@
  * Every round has noise, however few requests it contains, so adding an idle round to a busy one would add only noise.
  * A round's weight depends on the average count of all its pairs, and is the same for each of them.
  */
-import { HOUR_MS, isClosed, TOTALS } from '@secagg/schema/internal';
+import { type CarriedValue, HOUR_MS, isClosed, TOTALS } from '@secagg/schema/internal';
 import { type ResultRound, type RoundEvidence, type SummedRound } from './evidence';
 import { sum } from './helpers';
 import { type PriorOptions } from './prior';
@@ -33,6 +33,16 @@ interface Volume {
  */
 export const weighAge = (ageMs: number, { half_life_hours }: Pick<PriorOptions, 'half_life_hours'>): number =>
   2 ** -(Math.max(0, ageMs) / (half_life_hours * HOUR_MS));
+
+/** Returns how much further back than the round's period a pair's value reaches. It is 0 unless the value was carried. */
+export function getCarriedMs({ period, spans }: RoundEvidence, key: string, value: CarriedValue): number {
+  const startMs = spans?.[key]?.[value];
+  return period && startMs !== undefined ? period.startMs - startMs : 0;
+}
+
+/** Returns a value's age. A longer span raises the mean age of its requests by half of the additional time. */
+export const getValueAge = (round: RoundEvidence, key: string, value: CarriedValue, nowMs: number): number =>
+  Math.max(0, nowMs - round.timeMs) + getCarriedMs(round, key, value) / 2;
 
 /** The totals of other cohorts are weighed separately, because their volume is unrelated to that of this cluster. */
 export function weighRounds(rounds: readonly RoundEvidence[]): RoundWeights {

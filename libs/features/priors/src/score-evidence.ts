@@ -6,7 +6,7 @@ import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';
 import { createReader, readCellFromResult, toRatio } from './round-cells';
 import { capCohortMass, RatioPool } from './round-pooling';
-import { weighAge } from './round-weights';
+import { getValueAge, weighAge } from './round-weights';
 
 /**
  * The half-life of a score, as a multiple of `half_life_hours`. It is longer because scores are scarce and a model's
@@ -35,8 +35,8 @@ export interface ScoreEvidence {
 /** A round that includes quality scores. */
 export interface ScoredRound {
   readonly isTotal: boolean;
-  /** The weight that remains at the round's age. */
-  readonly weight: number;
+  /** Returns the weight that remains at the age of a pair's scores. */
+  weigh(key: string): number;
   read(key: string): NoisyRatio | undefined;
 }
 
@@ -58,9 +58,8 @@ export function listScoredRounds(
     .sort((a, b) => a.timeMs - b.timeMs || a.round - b.round)
     .flatMap((round) => {
       const read = createScoreReader(round);
-      return read
-        ? [{ isTotal: round.cluster === TOTALS, weight: weighScore(nowMs - round.timeMs, options), read }]
-        : [];
+      const weigh = (key: string): number => weighScore(getValueAge(round, key, 'scores', nowMs), options);
+      return read ? [{ isTotal: round.cluster === TOTALS, weigh, read }] : [];
     });
 }
 
@@ -101,9 +100,10 @@ export function gatherScores(
   const exact = sumOwnScores(own, nowMs, options);
   const noisy: Sample[] = [];
   const totals: Sample[] = [];
-  for (const { isTotal, weight, read } of rounds) {
+  for (const { isTotal, weigh, read } of rounds) {
     const ratio = read(key);
     if (!ratio) continue;
+    const weight = weigh(key);
     if (isTotal) totals.push({ ratio, weight });
     else if (!isExact(ratio)) noisy.push({ ratio, weight });
     else {

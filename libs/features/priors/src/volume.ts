@@ -9,6 +9,7 @@
  *     count below a limit:   log Φ((limit - λ) / sqrt(noise + λ))
  */
 import { type WeightedCell } from './round-pooling';
+import { getCarriedMs } from './round-weights';
 import { logNormalCdf, type Moments, computeMoments } from './special';
 
 /** The sufficient statistics of the measured counts that have the same noise variance. */
@@ -21,17 +22,20 @@ interface MeasuredGroup {
 }
 
 /** Returns the posterior of the number of requests per round, or undefined if no round has evidence. */
-export function estimateVolume(cells: readonly WeightedCell[]): Moments | undefined {
+export function estimateVolume(key: string, cells: readonly WeightedCell[]): Moments | undefined {
   const groups = new Map<number, MeasuredGroup>();
   const censored: { below: number; noise: number; weight: number }[] = [];
   // The integration ends about ten standard deviations above the highest count.
   let maxRate = 10;
-  for (const { cell, ageWeight: weight } of cells) {
+  for (const { cell, round, ageWeight: weight } of cells) {
     if (cell.kind === 'censored') {
       censored.push({ below: cell.below, noise: cell.variance, weight });
       maxRate = Math.max(maxRate, cell.below + 10 * Math.sqrt(cell.variance));
     } else if (cell.kind === 'measured') {
-      const { value, variance: noise } = cell.samples;
+      // A carried count covers several periods.
+      const periodMs = round.period ? Math.max(1, round.period.endMs - round.period.startMs) : 1;
+      const periods = 1 + getCarriedMs(round, key, 'requests') / periodMs;
+      const [value, noise] = [cell.samples.value / periods, cell.samples.variance / periods ** 2];
       const group = groups.get(noise) ?? { noise, weight: 0, mean: 0, squares: 0 };
       groups.set(noise, group);
       addCount(group, value, weight);

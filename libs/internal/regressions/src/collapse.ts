@@ -21,11 +21,9 @@ const MAX_WINDOW_SHARE = 0.2;
 type Collapse = NonNullable<RegressionReport['collapsed_traffic']>[number];
 type CollapseSize = Pick<Collapse, 'usual_requests' | 'max_requests'>;
 
-/**
- * Returns the collapse with the earliest start that continues until the latest round, if there is one.
- * @param points The model's totals over all tasks, in each of the table's rounds.
- */
-export function findCollapse(model: string, table: Table, points: readonly Totals[]): Collapse | undefined {
+/** Returns the collapse with the earliest start that continues until the latest round, if there is one. */
+export function findCollapse(model: string, table: Table): Collapse | undefined {
+  const points = poolStrata(table.readStrata(model));
   const earliestFrom = Math.max(MIN_BASELINE_ROUNDS, points.length - MAX_WINDOW);
   for (let from = earliestFrom; from < points.length; from++) {
     const apparent = measureCollapse(points, from);

@@ -38,7 +38,7 @@ export function listPairs(
 }
 
 function listUsedPairs(success: Table, model: string, episodes: readonly Episode[]): Pair[] {
-  return success.readStrata(model).flatMap(({ name: task, points }) => {
+  return success.readSpreadStrata(model).flatMap(({ name: task, points }) => {
     const totals = addTotals(points);
     if (!hasTraffic(totals, BASELINE_COUNT_ERRORS)) return [];
     const relevant = episodes.filter((episode) => episode.model === model && (episode.task ?? task) === task);
@@ -48,7 +48,7 @@ function listUsedPairs(success: Table, model: string, episodes: readonly Episode
 
 function estimatePair(table: Table, { model, task, episodes }: Pair): PairSeries | undefined {
   const { measure } = table;
-  const [{ points }] = table.readStrata(model, task);
+  const [{ points }] = table.readSpreadStrata(model, task);
   const changes = episodes.filter((episode) => episode.measure === measure).map(getChangedRound);
   const estimates = estimateSeries(table, points, Math.max(0, ...changes));
   return estimates && toPairSeries({ measure, ...estimates });

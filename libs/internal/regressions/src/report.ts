@@ -147,7 +147,7 @@ export function buildRegressionReport(
   const rounds = sortRounds(summaries).slice(-LOOKBACK_ROUNDS);
   const tables = buildTables(rounds).map((table) => ({
     ...table,
-    pooled: new Map(table.models.map((model) => [model, poolStrata(table.readStrata(model))])),
+    pooled: new Map(table.models.map((model) => [model, poolStrata(table.readSpreadStrata(model))])),
   }));
   const latest = tables.at(0)?.rounds.at(-1);
   const used = Math.max(0, ...tables.map((table) => table.rounds.length));
@@ -170,7 +170,7 @@ export function buildRegressionReport(
     ),
     collapsed_traffic: tables
       .filter(({ measure }) => measure === 'success')
-      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table, points) ?? [])),
+      .flatMap((table) => table.models.flatMap((model) => findCollapse(model, table) ?? [])),
     detectable_loss: findDetectableLoss(listed.models),
     ...listed,
     ...listPairs(tables, episodes),

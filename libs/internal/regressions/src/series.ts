@@ -1,5 +1,6 @@
 /** Arranges recent rounds into one time series for each model and measure. */
 import { isWatchKey, parseWatchKeys, splitKey } from '@secagg/schema/internal';
+import { listStarts, spreadCarried } from './carried-points';
 import { type ColumnSource, parseColumnSource } from './column-settings';
 import { readKnotPoints } from './knot-points';
 import { getThreshold } from './score';
@@ -22,10 +23,13 @@ export interface Table {
   /** The score that raises an alarm. */
   readonly threshold: number;
   /**
-   * Builds the strata on each call, so that a large catalogue is never in memory as a whole.
+   * Builds the rule's strata, which omit carried values. Each call builds them again, so that a large catalogue is never
+   * in memory as a whole.
    * @param name Selects one task or rival.
    */
   readStrata(model: string, name?: string): Stratum[];
+  /** Like {@link readStrata}, for the displayed estimates. Each carried value is spread over its span. */
+  readSpreadStrata(model: string, name?: string): Stratum[];
 }
 
 /** The place of one stratum in the latest catalogue. */
@@ -125,8 +129,10 @@ function findColumn({ columns, latencyKnots }: RoundSummary, measure: Measure): 
 /** @param rows Rounds with equal settings, whose columns are therefore of one kind. */
 function readPoints(rows: readonly Row[], { index, isReversed }: Cell): Points {
   if ('knotCounts' in rows[0].column)
-    return readKnotPoints(rows.map(({ column, indices }) => ({ column: column as KnotColumn, index: indices[index] })));
-  return rows.map(({ column, indices }) => readPoint(column as Column, indices[index], isReversed));
+    return readKnotPoints(
+      rows.map(({ column, indices }) => ({ column: column as KnotColumn, index: indices.at(index) ?? -1 })),
+    );
+  return rows.map(({ column, indices }) => readPoint(column as Column, indices.at(index) ?? -1, isReversed));
 }
 
 const areEqual = (a: readonly string[], b: readonly string[]): boolean =>
@@ -154,17 +160,32 @@ function buildTable(
   const rows = allRows.filter((row): row is Row => row?.settings === latest.settings);
   // A comparison's value from 0 to 1 is reported as a net win rate from -1 to 1.
   const range = measure === 'comparison' ? { scale: 2, offset: -1 } : { scale: latest.column.bound, offset: 0 };
-  const readStratum = (cell: Cell): Stratum => ({ name: cell.name, points: readPoints(rows, cell) });
+  const summaries = rows.map(({ summary }) => summary);
+  const readCell = (cell: Cell, isSpread: boolean): Points => {
+    const starts = listStarts(summaries, latest.summary.keys[cell.index], measure);
+    if (isSpread) return spreadCarried(readPoints(rows, cell), starts, summaries);
+    // A row without indices lacks every pair, so a carried histogram does not select knots either.
+    return readPoints(
+      rows.map((row, i) => (starts[i] === undefined ? row : { ...row, indices: [] })),
+      cell,
+    );
+  };
+  const createReader =
+    (isSpread: boolean) =>
+    (model: string, name?: string): Stratum[] =>
+      (cellsByModel.get(model) ?? [])
+        .filter((cell) => name === undefined || cell.name === name)
+        .map((cell) => ({ name: cell.name, points: readCell(cell, isSpread) }));
   return {
     measure,
     settings: latest.settings,
     source: parseColumnSource(latest.column.settings),
     ...range,
-    rounds: rows.map(({ summary }) => summary),
+    rounds: summaries,
     models: [...cellsByModel.keys()],
     threshold: getThreshold(measure, cellsByModel.size + latest.summary.keys.length),
-    readStrata: (model, name) =>
-      (cellsByModel.get(model) ?? []).filter((cell) => name === undefined || cell.name === name).map(readStratum),
+    readStrata: createReader(false),
+    readSpreadStrata: createReader(true),
   };
 }
 

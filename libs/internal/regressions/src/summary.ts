@@ -1,6 +1,7 @@
 /** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
 import {
+  carriesTotals,
   createMeanReader,
   findHistogram,
   findScoreLimit,
@@ -12,6 +13,7 @@ import {
   type MeanSums,
   omitsFailedLatencies,
   readKnotCounts,
+  type RoundSpans,
   separatesComparisons,
   toComparisonField,
 } from '@secagg/schema/internal';
@@ -62,6 +64,9 @@ export interface RoundSummary extends RoundTime {
   /** `comparison` is present only if comparisons have other units than `quality`. */
   readonly columns: Partial<Record<MeasureNames['measure'] | 'comparison', Column>>;
   readonly latencyKnots?: KnotColumn;
+  /** The start of the period, if a later round can carry it. */
+  readonly startMs?: number;
+  readonly spans?: RoundSpans['spans'];
 }
 
 type Layout = Pick<RoundLayout, 'keys' | 'fields'>;
@@ -69,7 +74,7 @@ type Sums = { readonly kind: 'sums'; readonly sums: Float64Array; readonly noise
 type Result = { readonly kind: 'result'; readonly details: Readonly<Record<string, KeyDetails>> };
 
 /** The part of the protocol's `roundEvidence` that is needed here. */
-interface Evidence extends RoundTime {
+interface Evidence extends RoundTime, RoundSpans {
   readonly participants: number;
   readonly drawnEpsilon?: number;
   readonly layout: Layout;
@@ -151,7 +156,7 @@ function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotC
 
 /** Summarises a verified round. A plain sum includes the values that the round's signal withholds. */
 export function summariseRound(evidence: Evidence): RoundSummary {
-  const { round, timeMs, participants, layout } = evidence;
+  const { round, timeMs, participants, layout, period, spans } = evidence;
   const columns: RoundSummary['columns'] = {};
   const hasSeparateComparisons = separatesComparisons(layout.fields) && layout.keys.some(isWatchKey);
   for (const names of MEASURE_NAMES) {
@@ -164,7 +169,12 @@ export function summariseRound(evidence: Evidence): RoundSummary {
   }
   const latencyKnots = readLatencyKnots(evidence);
   const maxScores = findScoreLimit(layout.fields);
-  const optional = { ...(latencyKnots && { latencyKnots }), ...(maxScores && { maxScores }) };
+  const optional = {
+    ...(latencyKnots && { latencyKnots }),
+    ...(maxScores && { maxScores }),
+    ...(period && carriesTotals(layout.fields) && { startMs: period.startMs }),
+    ...(spans && { spans }),
+  };
   return { round, timeMs, participants, keys: layout.keys, columns, ...optional };
 }
 

@@ -219,9 +219,22 @@ export class PriorCalculator {
   private withoutOwn(round: KnownRound): RoundEvidence {
     const { source, layout } = round;
     const vector = round.isOurs ? this.own.readPart(roundKey(round.cluster, round.round)) : undefined;
-    if (!vector || vector.length !== layout.keys.length * layout.fields.length) return round;
+    if (!vector || vector.length !== layout.keys.length * layout.fields.length) return this.withoutCarriedOwn(round);
     const own = source.kind === 'sums' ? { ...source, own: vector } : { ...source, own: { layout, vector } };
     return { ...round, source: own };
+  }
+
+  /** A contribution from signals has no stored part, but can carry earlier reports. Their pairs count as closed. */
+  private withoutCarriedOwn(round: KnownRound): RoundEvidence {
+    const { isOurs, source, layout, spans } = round;
+    if (!isOurs || !spans || source.kind !== 'sums') return round;
+    const starts = Object.values(spans).flatMap((span) => Object.values(span));
+    const reported = new Set(this.own.listKeysSince(starts.reduce((a, b) => Math.min(a, b))));
+    const sums = source.sums.slice();
+    const width = layout.fields.length;
+    for (const [k, key] of layout.keys.entries())
+      if (reported.has(key) && Object.hasOwn(spans, key)) sums.fill(0, k * width, (k + 1) * width);
+    return { ...round, source: { ...source, sums } };
   }
 }
 
@@ -254,7 +267,7 @@ const toRoundSource = ({ round, timeMs, participants, epsilon, drawnEpsilon, isO
   of_use: isOfUse,
 });
 
-type CellSummary = Pick<RoundHistoryPage['rounds'][number], 'state' | 'requests' | 'means'>;
+type CellSummary = Pick<RoundHistoryPage['rounds'][number], 'state' | 'requests' | 'carried_since' | 'means'>;
 
 /**
  * Returns a cell for display. Means whose count is withheld are omitted, because they would look more reliable than
@@ -272,8 +285,12 @@ function describeCell(round: RoundEvidence, key: string): CellSummary {
       ? [[measure, computeMean(ratio)]]
       : [];
   });
+  const starts = Object.entries(round.spans?.[key] ?? {}).map(
+    ([name, ms]) => [name, new Date(ms).toISOString()] as const,
+  );
   return {
     state: 'published',
+    ...(starts.length > 0 && { carried_since: Object.fromEntries(starts) }),
     requests: { value, standard_error: Math.sqrt(variance) },
     means: Object.fromEntries(means) as CellSummary['means'],
   };
