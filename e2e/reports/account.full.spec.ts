@@ -71,12 +71,12 @@ describe('in a running fleet', () => {
     expect(reports?.outcomes).toEqual({ counted: 25, omitted: { unlisted: 30 }, skipped: 0, rejected: 0 });
   });
 
-  it('distinguishes published, encrypted and unlisted requests after a restart', async () => {
+  it('distinguishes published, carried and unlisted requests after a restart', async () => {
     await fleet.stopNode(absent);
     await runRound();
     await fleet.stopNode(member);
     await fleet.startNode(member);
-    const outcomes = [{}, { published: 800, encrypted: 25, unlisted: 280 }, { published: 900 }];
+    const outcomes = [{}, { published: 800, carried: 25, unlisted: 280 }, { published: 900 }];
     expect(await readAccount(member)).toEqual({ outcomes, symptoms: [] });
   });
 

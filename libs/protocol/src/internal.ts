@@ -278,11 +278,14 @@ export {
   type VerifiedPresence,
 } from './core/round/openings';
 export {
+  countNeededScores,
+  countNeededValues,
   getMeasureThreshold,
   getPresenceThreshold,
   listOpenPairs,
   planPairMinimum,
   planPairVariance,
+  readVariance,
 } from './core/round/pair-minimum';
 export {
   countRouters,

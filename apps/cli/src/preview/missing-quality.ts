@@ -1,6 +1,6 @@
 /** Determines how many scores would publish the quality that a simulated week lacks. */
-import { getFleetVariance } from '@secagg/protocol/internal';
-import { countScoresToPublish, MAX_CARRY_MS } from '@secagg/schema/internal';
+import { countNeededScores, readVariance } from '@secagg/protocol/internal';
+import { MAX_CARRY_MS } from '@secagg/schema/internal';
 import { listThresholds } from './missing';
 import { type SimulatedWeek } from './simulate-week';
 import { type PairTruth } from './true-values';
@@ -10,7 +10,7 @@ export interface MissingQuality {
   readonly pairs: number;
   /** A minimum per measure applies to each round or carried span. Without one, only the pooled rounds' noise matters. */
   readonly per: 'round' | 'four_weeks' | 'week';
-  /** The number of a pair's scores, from all routers together, that publish its quality whatever their mean. */
+  /** The number of a pair's scores, from all routers together, above which its quality is published. */
   readonly scores_needed: number;
   /** The pair without a quality that has the most scores. Absent if none has a score. */
   readonly closest?: { readonly key: string; readonly scores: number; readonly routers: number };
@@ -29,7 +29,8 @@ export function describeMissingQuality(
   const per = listThresholds(simulated).quality ? attempt : 'week';
   const pooled = per === 'week' ? week.rounds : 1;
   const collected = per === 'four_weeks' ? MAX_CARRY_MS / week.periodMs : pooled;
-  const needed = countScoresToPublish(plan.rounds.layout.fields, pooled * getFleetVariance(plan.rounds));
+  const { layout, privacy, routers: size } = plan.rounds;
+  const needed = countNeededScores(layout, readVariance(privacy), pooled * size);
   if (needed === undefined || unscored.length === 0) return undefined;
   const { key, requests, routers } = unscored.reduce((best, pair) => (pair.requests > best.requests ? pair : best));
   return {

@@ -9,7 +9,7 @@ import {
   type MeasureSpec,
   QUANTITY_BY_NAME,
 } from '@secagg/schema/internal';
-import { getMeasureThreshold, getPresenceThreshold } from '@secagg/protocol/internal';
+import { countNeededValues, getPresenceThreshold } from '@secagg/protocol/internal';
 import { pluralise } from '../base/output';
 import { readCell } from '../rounds/result-cells';
 import { type SimulatedWeek } from './simulate-week';
@@ -76,13 +76,10 @@ export function listThresholds({ plan: { rounds } }: SimulatedWeek): Partial<Rec
   const { fields, pair_minimum: minimum } = layout;
   if (!minimum) return {};
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
-  const measures = locateGatedMeasures(fields).map(({ name, presence }) => {
-    const [cap, { scale }] = [minimum.measures?.[name] as number, fields[presence]];
-    return [
-      name,
-      { needed: Math.ceil(getMeasureThreshold(cap, scale, variance, routers) / scale), per_router: cap },
-    ] as const;
-  });
+  const values = countNeededValues(layout, variance, routers);
+  const measures = locateGatedMeasures(fields).map(
+    ({ name }) => [name, { needed: values[name] as number, per_router: minimum.measures?.[name] as number }] as const,
+  );
   const { scale } = fields[findPresence(fields)];
   const needed = Math.ceil(getPresenceThreshold(minimum, scale, variance, routers) / scale);
   return { requests: { needed, per_router: minimum.requests }, ...Object.fromEntries(measures) };

@@ -75,6 +75,19 @@ export const quotaLimited = defineCondition<LimitedQuota>({
   remedies: ({ names }) => [{ actor: 'node_owner', text: `remove ${names.join(' and ')}, and restart the node` }],
 });
 
+export const carriesNothing = defineCondition({
+  reason: 'carries_nothing',
+  summary:
+    'The fleet [carries totals](rounds.md#carried-totals), but `requestsPerRequester` prevents that on this node.',
+  severity: 'note',
+  detail: () =>
+    'because of requestsPerRequester, this node does not carry what a round leaves encrypted, so those requests and ' +
+    'scores reach no result; if over a quarter of the nodes do the same, the whole fleet carries nothing',
+  remedies: () => [
+    { actor: 'node_owner', text: 'if you do not need that limit, remove requestsPerRequester, and restart the node' },
+  ],
+});
+
 export const quotaDepleted = defineCondition<{ pairs: number }>({
   reason: 'quota_depleted',
   summary: "Withdrawn or expired requests have used up a busy pair's spare [places](rounds.md#quotas).",

@@ -9,6 +9,7 @@ const PREDICATES: Readonly<Record<Outcome, (words: Words) => string>> = {
   waiting: ({ are, round = 'the next round' }) => `${are} waiting for ${round}`,
   in_round: ({ are, round = 'a round' }) => `${are} waiting for the outcome of ${round}`,
   published: ({ were }) => `${were} published`,
+  carried: ({ are }) => `${are} carried to a later round`,
   encrypted: () => 'stayed encrypted',
   missed_round: ({ round = 'a round' }) => `missed ${round}`,
   period_restarted: ({ were }) => `${were} dropped when the fleet restarted its period`,

@@ -93,6 +93,21 @@ export const roundSkipped = defineCondition<{ round: number; problem: string; co
   },
 });
 
+export const totalsMissing = defineCondition<{ problem: string }>({
+  reason: 'totals_missing',
+  summary:
+    'The node declined the latest round, because it lacks [totals that the round carries](rounds.md#carried-totals).',
+  severity: 'note',
+  detail: ({ problem }) => `${problem}; the node has therefore not joined that round`,
+  remedies: () => [
+    { actor: 'node_owner', text: 'wait for the retry or the next round, which the node joins automatically' },
+    {
+      actor: 'operator',
+      text: "if this recurs, check that the header Secagg-Carried of the node's polls reaches the coordinator unchanged",
+    },
+  ],
+});
+
 export const resultOverdue = defineCondition<{ hasResult: boolean }>({
   reason: 'result_overdue',
   summary: 'The node has verified no round [for five periods](alerts.md#secaggresultoverdue).',

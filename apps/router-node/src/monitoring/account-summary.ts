@@ -24,7 +24,7 @@ interface OtherReports {
 }
 
 export function renderAccount(
-  { current, finished }: AccountReport,
+  { current, finished, attempts }: AccountReport,
   { nextRoundMs, obstacle }: Outlook,
   { isRejecting, hasSkipped }: OtherReports = {},
 ): Account {
@@ -39,7 +39,25 @@ export function renderAccount(
       summary: summarise(current, round, empty) + warning + rejection,
     },
     periods: finished.map((period) => renderPeriod(period, empty)),
+    ...(attempts.length > 0 && { carried: renderAttempts(attempts) }),
     is_approximate: [current, ...finished].some(({ isApproximate }) => isApproximate),
+  };
+}
+
+function renderAttempts(attempts: AccountReport['attempts']): NonNullable<Account['carried']> {
+  const total = attempts.reduce((sum, { requests }) => sum + requests, 0);
+  const times = attempts.map(({ byMs, requests }) => {
+    const time = byMs === undefined ? 'in the next round' : `by the first round from ${formatMinute(byMs)}`;
+    return attempts.length > 1 ? ` ${requests.toLocaleString('en-US')} ${time}` : ` ${time}`;
+  });
+  const subject = `${formatRequests(total)} stayed encrypted, and ${total === 1 ? 'is' : 'are'} tried again`;
+  return {
+    requests: total,
+    attempts: attempts.map(({ byMs, requests }) => ({
+      by: byMs === undefined ? null : new Date(byMs).toISOString(),
+      requests,
+    })),
+    summary: `${subject}${attempts.length > 1 ? ':' : ''}${times.join(';')}.`,
   };
 }
 

@@ -44,6 +44,7 @@ import {
   quarantined,
   receiptNotHonoured,
   roundSkipped,
+  totalsMissing,
 } from '../conditions/round-conditions';
 import { annotateWarning, type Warning } from '../conditions/warning-list';
 import { checkCandidates } from '../conditions/changed-candidates';
@@ -172,6 +173,7 @@ export function checkLastRejection(
     const problem = 'you had not accepted its terms at the time; it can join the next round';
     return [roundSkipped({ ...rejection, problem, isExpected: true })];
   }
+  if (rejection.check === 'carry.totals') return [totalsMissing(rejection)];
   // A node that has just started, joined, been restored or lost its store skips one round, and then joins the next one.
   const isNew = rejection.check === 'period.mark' && (participations.length === 0 || account?.isNew === true);
   return [roundSkipped({ ...rejection, isExpected: wasLate || isNew || rejection.check === 'round.since_restored' })];

@@ -47,7 +47,7 @@ export function summariseRequests(forecast: Forecast, facts: Facts): Status['req
     sentences.push("It joined during the fleet's current period, so its first round comes later, after a full period.");
   else if (hasTerms && fromSignals === 0 && forecast.closed > 0)
     sentences.push(
-      `${formatCount(forecast.closed)} of them are in pairs that stayed encrypted in the last round, and may be lost.`,
+      `${formatCount(forecast.closed)} of them are in pairs that stayed encrypted in the last round, and may be ${forecast.isCarrying ? 'carried to a later one' : 'lost'}.`,
     );
   const rejected = sumCounts(reports?.rejected ?? {});
   if (rejected > 0)

@@ -70,7 +70,7 @@ export function listSymptoms(
 function checkLosses({ recent, finished, absences }: AccountReport, rounds: Rounds, failures: Failures): Condition[] {
   const losses = addOutcomes(...LOSSES.map((loss) => ({ [loss]: recent[loss] })));
   const lost = countOutcomes(losses);
-  const contributed = countOutcomes(recent, ['published', 'encrypted']);
+  const contributed = countOutcomes(recent, ['published', 'carried', 'encrypted']);
   if (lost < MIN_LOST || lost < MIN_LOST_SHARE * (lost + contributed)) return [];
   const round = finished.find(({ outcomes }) => outcomes.missed_round)?.round;
   const missed = round

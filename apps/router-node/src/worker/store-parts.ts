@@ -49,7 +49,7 @@ export function openStoreParts(
   const writer = new ReportWriter(tables, jobs, () => tables.periods.stamp());
   const { sample } = writer.rows;
   const waitingNames = new WaitingNames(tables);
-  const account = new Account(tables, { names: waitingNames, verified, aliases, now });
+  const account = new Account(tables, { names: waitingNames, verified, aliases, router: options.identity.id, now });
   const expired = { all: 0, unlisted: 0 };
   return { options, now, tables, jobs, aliases, writer, sample, verified, waitingNames, account, expired };
 }

@@ -17,6 +17,7 @@ interface RequestStatus {
   readonly account?: {
     readonly current: { readonly summary: string };
     readonly periods: readonly { readonly summary: string }[];
+    readonly carried?: { readonly summary: string } | undefined;
   } | null;
   readonly requests?: { readonly summary: string; readonly not_counted: readonly { readonly detail: string }[] } | null;
   readonly reports?: { readonly rejected: Counts; readonly skipped?: Counts };
@@ -50,6 +51,7 @@ export function listAccountLines({ account, requests, reports }: RequestStatus):
   return [
     ...(last ? [`Last period: ${last.summary}`] : []),
     ...(account ? [`This period: ${account.current.summary}`] : []),
+    ...(account?.carried ? [`Carried: ${account.carried.summary}`] : []),
     ...skipped,
     ...listCounts('Invalid reports', reports?.rejected, (code) => code),
   ];

@@ -9,7 +9,6 @@ import { MEASURES, OPTIONAL_MEASURES, type SignalMeasure } from '../signal/measu
 import { type RewardSignal } from '../signal/signal';
 import { type DecodedSums, DEFAULT_WITHHOLD_BELOW, isPlaceholder, type KeyDetails, type Withheld } from './decode';
 import { type RoundLayout } from './layout';
-import { locateGatedMeasures, THRESHOLD_DEVIATIONS } from './presence';
 import { type ResultBounds } from './result-bounds';
 
 /**
@@ -52,8 +51,8 @@ function isMostlyNoise({ mean, bound }: SignalMeasure, entry: RewardSignal, deta
 }
 
 /**
- * Returns the number of scores with which a pair's quality is published in about 19 of 20 rounds or more, whatever its
- * mean. The result is undefined if the fields do not measure quality.
+ * Returns the number of scores with which a decrypted quality is published in about 19 of 20 rounds or more, whatever
+ * its mean. The result is undefined if the fields do not measure quality.
  */
 export function countScoresToPublish(fields: RoundLayout['fields'], noiseVariance: number): number | undefined {
   const sum = fields.find(({ name }) => name === 'quality');
@@ -65,17 +64,7 @@ export function countScoresToPublish(fields: RoundLayout['fields'], noiseVarianc
   const maxSlope = Math.max(sum.centre_units, sum.bound_units - sum.centre_units) / count.scale;
   const forAccuracy = (noise * Math.hypot(1, maxSlope)) / (MAX_RATE_ERROR * sum.scale);
   // Both thresholds apply to the noisy count, so add two of its standard errors.
-  const forDecoding = Math.max(DEFAULT_WITHHOLD_BELOW * countError, forAccuracy) + 2 * countError;
-  return Math.ceil(Math.max(forDecoding, countScoresToOpen(fields, noise)));
-}
-
-/** The fields do not state the cap of a separate count, which a policy sets to about twice the margin of the noise. */
-function countScoresToOpen(fields: RoundLayout['fields'], noise: number): number {
-  const quality = locateGatedMeasures(fields).find(({ name }) => name === 'quality');
-  if (!quality) return 0;
-  const { scale, max_scores: cap } = fields[quality.presence];
-  const margin = (THRESHOLD_DEVIATIONS * noise) / scale;
-  return (cap ?? 2 * margin) + margin + (2 * noise) / scale;
+  return Math.ceil(Math.max(DEFAULT_WITHHOLD_BELOW * countError, forAccuracy) + 2 * countError);
 }
 
 /** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */

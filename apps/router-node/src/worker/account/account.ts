@@ -11,6 +11,7 @@ import {
   type OpenClaim,
   type StoredSettlement,
 } from '../../store/observations/claims/account-table';
+import { type PublishedSums } from '../../store/observations/claims/carried-totals';
 import { type ClaimOutcome } from '../../store/observations/claims/claims';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { addOutcomes, moveOutcome, type Outcome, type Outcomes } from '../../store/observations/claims/outcomes';
@@ -18,6 +19,7 @@ import { type PeriodRows, type ReportOutcome } from '../../store/observations/ro
 import { countEncrypted } from '../diagnostics/own-rounds';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { type WaitingNames } from '../diagnostics/waiting-names';
+import { type Attempt, CarriedRequests } from './carried-requests';
 import { OpenPeriods, type PeriodGroup } from './open-periods';
 import { findRenamedModel, hasMostRequests, type Names, type RenamedModel } from './renamed-model';
 import { getMissedOutcome, listMissedRounds } from './skipped-spans';
@@ -39,6 +41,8 @@ export interface AccountReport {
   readonly finished: readonly ReportedPeriod[];
   /** The outcomes that decide whether the node is losing requests now. */
   readonly recent: Outcomes;
+  /** When the requests with the outcome `carried` are tried again, earliest first. */
+  readonly attempts: readonly Attempt[];
   readonly renamed: ReportedRenaming | undefined;
   readonly unlisted: UnlistedModels;
   readonly lastArrivalMs: number | null;
@@ -56,6 +60,8 @@ interface AccountSources {
   readonly names: WaitingNames;
   readonly verified: VerifiedRounds;
   readonly aliases: Aliases;
+  /** This node's id. */
+  readonly router: string;
   readonly now: () => number;
 }
 
@@ -78,6 +84,7 @@ const relabelRows = (rows: PeriodRows, from: Outcome, to: Outcome): PeriodRows =
 export class Account {
   readonly stored: StoredRequests;
   private readonly open: OpenPeriods;
+  private readonly carried: CarriedRequests;
   private readonly modelNames: Names = {
     isListed: (model) => this.isListedModel(model) || this.isListedModel(this.sources.aliases.model(model)),
     // Stored requests already have the name of their alias's target.
@@ -90,6 +97,7 @@ export class Account {
   ) {
     this.stored = new StoredRequests(tables, sources.names);
     this.open = new OpenPeriods(tables, this.stored, sources.verified);
+    this.carried = new CarriedRequests(tables, sources.verified, sources.router);
     tables.tally.names = sources.names;
   }
 
@@ -98,8 +106,11 @@ export class Account {
     for (const claim of this.tables.account.listOpenClaims()) this.open.describeClaim(claim);
   }
 
-  /** Records the end of a claim, in the transaction that settles its first rows. Later calls have no effect. */
-  settle(roundKey: string, outcome: ClaimOutcome): void {
+  /**
+   * Records the end of a claim, in the transaction that settles its first rows, and before the carried totals. Later
+   * calls have no effect.
+   */
+  settle(roundKey: string, outcome: ClaimOutcome, published?: PublishedSums): void {
     const { account, tally } = this.tables;
     const claim = account.listOpenClaims().find((open) => open.roundKey === roundKey);
     if (!claim) return;
@@ -113,7 +124,11 @@ export class Account {
         roundKey,
         listRows(group).map((rows) => relabelRows(rows, 'in_round', outcome)),
       );
-      const result = { isPublished: outcome === 'published', encrypted: this.countEncrypted(roundKey) };
+      this.carried.settleEarlier(roundKey, published);
+      const closed = published
+        ? this.carried.countClosed(roundKey, published)
+        : { encrypted: this.countEncrypted(roundKey) };
+      const result = { isPublished: outcome === 'published', ...closed };
       account.put({ roundKey, skipped, own: relabel(own, 'in_round', outcome), ...result }, countedSinceMs);
     }
     account.closeClaim(roundKey, this.open.findFirstPeriod());
@@ -149,7 +164,9 @@ export class Account {
 
   describe(): AccountReport {
     const { account } = this.tables;
-    const settlements = account.list().map((settlement) => this.applyResults(settlement));
+    const stored = account.list();
+    const { counts, attempts } = this.carried.describe(stored, this.sources.now());
+    const settlements = stored.map((settlement, i) => this.applyResults(settlement, counts[i]));
     const open = this.listOpenPeriods();
     const current = open[open.length - 1];
     const finished = sortByEnd([...settlements.flatMap(listPeriods), ...open.slice(0, -1)]);
@@ -157,6 +174,7 @@ export class Account {
       current: omitModels(current),
       finished: finished.map(omitModels).reverse(),
       recent: sumRecent(settlements, open),
+      attempts,
       // A span without a round can last only seconds, so its rates mean nothing.
       renamed: this.describeRenaming([...finished.filter(({ round }) => round !== null), current], settlements),
       unlisted: findUnlistedModels([...finished, current], this.modelNames, this.sources.now()),
@@ -198,7 +216,7 @@ export class Account {
   }
 
   /** Adds what the node has learned from results that it verified after the settlement. */
-  private applyResults(settlement: StoredSettlement): StoredSettlement {
+  private applyResults(settlement: StoredSettlement, carried: number): StoredSettlement {
     const encrypted = settlement.encrypted ?? this.countEncrypted(settlement.roundKey) ?? 0;
     const skipped = settlement.skipped.map((period) => {
       const [missed] = period.outcomes.period_restarted ? listMissedRounds(this.sources.verified.rounds, period) : [];
@@ -206,7 +224,8 @@ export class Account {
         ? { ...relabel(period, 'period_restarted', getMissedOutcome(missed)), round: missed.round }
         : period;
     });
-    return { ...settlement, skipped, own: relabel(settlement.own, 'published', 'encrypted', encrypted) };
+    const own = relabel(settlement.own, 'published', 'encrypted', encrypted);
+    return { ...settlement, skipped, own: relabel(own, 'encrypted', 'carried', carried) };
   }
 
   private countEncrypted(roundKey: string): number | undefined {
@@ -264,7 +283,7 @@ function sumRecent(settlements: readonly StoredSettlement[], open: readonly Acco
   );
   // A round clears the losses of earlier rounds, but not the requests that it should have published itself.
   const ownPeriods = [...included.skipped.filter(({ round }) => round === null), included.own];
-  const { published, encrypted, expired, period_restarted: restarted } = sumPeriods(ownPeriods);
-  const contributed = hasFailedSince ? {} : { published, encrypted };
+  const { published, carried, encrypted, expired, period_restarted: restarted } = sumPeriods(ownPeriods);
+  const contributed = hasFailedSince ? {} : { published, carried, encrypted };
   return addOutcomes(sumPeriods(later), { expired, period_restarted: restarted }, contributed);
 }

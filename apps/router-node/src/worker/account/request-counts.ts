@@ -12,6 +12,7 @@
  *
  * With `scoresPerPair`, a pair's scores can include those of uncounted requests. The count without quality is then the
  * number by which its requests exceed its scores. It is never negative, and a reader of the sum sees the same difference.
+ * The same applies to carried scores, whose span can be longer than that of the requests.
  */
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';

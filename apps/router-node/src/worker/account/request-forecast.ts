@@ -4,7 +4,7 @@
  * limit per requester, the limit per pair and the node's own limit. It never writes, and never reads a row's values.
  */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
+import { carriesTotals, isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type Account } from './account';
 import { type WaitingNames } from '../diagnostics/waiting-names';
@@ -26,6 +26,8 @@ export interface Forecast {
   readonly counted: number;
   /** The part of `counted` whose pairs remained encrypted in the fleet's latest round. */
   readonly closed: number;
+  /** Whether the node retains the totals of pairs that stay encrypted. */
+  readonly isCarrying?: boolean;
   /** The requests that it would not count, by reason. `unsampled` are those that exceed one of the limits. */
   readonly omitted: Discarded & Record<'unsampled', number>;
 }
@@ -83,7 +85,8 @@ export class RequestForecast {
       unverified_mark: discarded.unverified_mark ?? 0,
       unsampled: (discarded.unsampled ?? 0) + overRequesterLimit + overOtherLimits,
     };
-    return { startMs, isPartial, counted, closed, omitted };
+    const isCarrying = this.requestsPerRequester === Infinity && carriesTotals(latest?.layout.fields ?? []);
+    return { startMs, isPartial, counted, closed, isCarrying, omitted };
   }
 
   /** Returns when the fleet's latest published round was announced, because the next period starts at that time. */

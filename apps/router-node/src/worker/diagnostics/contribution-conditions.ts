@@ -34,6 +34,9 @@ interface Encrypted {
   readonly names: readonly string[];
   readonly lost: number;
   readonly total: number;
+  /** The part of `lost` that the node carries to a later round. */
+  readonly carried: number;
+  readonly isFleetCarrying: boolean;
   readonly minimum: PairMinimum | undefined;
   /** Whether the page lists own values, which it does unless the gateway sends precomputed signals. */
   readonly hasOwnTable: boolean;
@@ -44,16 +47,32 @@ const FIND_OWN_VALUES: Remedy = {
   text: `find your values for these requests in the dashboard's table "Your own values"`,
 };
 
+const WAIT_FOR_ATTEMPT: Remedy = {
+  actor: 'node_owner',
+  text: 'wait for the round that adds up the carried totals, which is at most four weeks away',
+};
+
+/** A longer period adds nothing to a span. */
+const adviseOnPolicy = (isFleetCarrying: boolean): Remedy => ({
+  actor: 'authority',
+  text: `sign ${isFleetCarrying ? '' : 'a longer period or '}fewer tasks, if enough other routers use these models`,
+});
+
 export const requestsEncrypted = defineCondition<Encrypted>({
   reason: 'requests_encrypted',
   summary: "In this node's latest published round, some of its pairs [stayed encrypted](fleet.md#a-minimum-per-pair).",
   severity: 'note',
-  detail: ({ round, names, lost, total, minimum }) =>
+  detail: ({ round, names, lost, total, carried, minimum }) =>
     `round ${round} did not decrypt ${formatList(names)}, so its result omits ${lost.toLocaleString('en-US')} ` +
-    `of this node's ${total.toLocaleString('en-US')} requests${minimum ? `; ${describePairMinimum(minimum)}` : ''}`,
-  remedies: ({ hasOwnTable }) => [
+    `of this node's ${total.toLocaleString('en-US')} requests of that period` +
+    (carried > 0
+      ? `, and the node carries ${carried === lost ? 'them' : carried.toLocaleString('en-US')} to a later round`
+      : '') +
+    (minimum ? `; ${describePairMinimum(minimum)}` : ''),
+  remedies: ({ hasOwnTable, lost, carried, isFleetCarrying }) => [
+    ...(carried > 0 ? [WAIT_FOR_ATTEMPT] : []),
     ...(hasOwnTable ? [FIND_OWN_VALUES] : []),
-    { actor: 'authority', text: 'sign a longer period or fewer tasks, if enough other routers use these models' },
+    ...(carried < lost ? [adviseOnPolicy(isFleetCarrying)] : []),
   ],
 });
 
@@ -76,6 +95,8 @@ interface SparseScores extends ScoreLimits {
   readonly needed: number;
   /** The signed limit on one router's scores per pair. */
   readonly maxScores?: number | undefined;
+  /** `waiting` if the node carries the scores to a later round, and `tried` if this round has carried earlier ones. */
+  readonly carrying?: 'waiting' | 'tried' | undefined;
 }
 
 const READ_WEEK: Remedy = {
@@ -86,6 +107,8 @@ const ASK_MEMBERS: Remedy = { actor: 'operator', text: 'ask more members to scor
 const SCORE_MORE: Remedy = { actor: 'gateway_owner', text: "score more of these pairs' requests" };
 
 function adviseOnScores(scores: SparseScores): Remedy[] {
+  if (scores.carrying === 'waiting')
+    return [WAIT_FOR_ATTEMPT, { ...ASK_MEMBERS, text: `for a quality in every round, ${ASK_MEMBERS.text}` }];
   const { needed, requests, quota = requests, scoresPerPair = 0, maxScores = requests } = scores;
   // No number of this node's own scores would decrypt the quality, and pooling cannot do so either.
   if (scores.hasMinimum)
@@ -115,13 +138,18 @@ export const scoresTooFew = defineCondition<SparseScores>({
     "This node's latest published round withheld the quality of a pair at its limit, whose sample had " +
     '[too few scores](../guide/join-a-fleet.md#score-enough-requests).',
   severity: 'note',
-  detail: ({ round, pairs, needed, maxScores, hasMinimum }) => {
+  detail: ({ round, pairs, needed, maxScores, hasMinimum, carrying }) => {
     const most = Math.max(...pairs.map(({ scores }) => scores));
     const cause =
       most === maxScores ? 'the policy limits this node to' : "this node's random sample of requests supplied at most";
+    const outlook = {
+      waiting: '; the node carries its scores to a later round',
+      tried: ', including the carried scores',
+    };
     return (
       `round ${round} withheld the quality of ${formatList(pairs.map(({ key }) => key))}, because it needs about ` +
-      `${needed} scores per pair from ${hasMinimum ? 'at least two routers' : 'the whole fleet'}, and ${cause} ${most}`
+      `${needed} scores per pair from ${hasMinimum ? 'at least two routers' : 'the whole fleet'}, and ${cause} ${most}` +
+      (carrying ? outlook[carrying] : '')
     );
   },
   remedies: adviseOnScores,

@@ -12,10 +12,10 @@ const NOISE_REQUESTS = 31;
 describe.each(['requests', 'signals'] as const)('with noisy sums of %s', (input) => {
   const layout = createLayout({ input, pairs: PAIRS });
 
-  function listWarnings(own: RewardObservation[], others: RewardObservation[]): string[] {
+  function listWarnings(own: RewardObservation[], others: RewardObservation[], period = own): string[] {
     const gaussian = gaussianFrom(uniform(1));
     const noise = NOISE_REQUESTS * layout.fields[0].scale;
-    const pairs = listUsedPairs(layout, accumulate(layout, own).vector);
+    const pairs = listUsedPairs(layout, accumulate(layout, own).vector, accumulate(layout, period).vector);
     const round = sumRound(layout, [...own, ...others]);
     return Array.from({ length: TRIALS }).flatMap(() => {
       const sums = Float64Array.from(round.source.sums, (sum) => sum + noise * gaussian());
@@ -48,6 +48,12 @@ describe.each(['requests', 'signals'] as const)('with noisy sums of %s', (input)
 
   it.each([100, 200, 1000, 4000])('does not mistake the noise on %d requests for a difference', (others) => {
     expect(listWarnings(createRows(800, { latency_s: 10 }), createRows(others, { latency_s: 0.5 }))).toEqual([]);
+  });
+
+  it('does not warn again if a later round carries the corrected mistake', () => {
+    const span = [...createRows(2000, { success: false }), ...createRows(100)];
+    expect(listWarnings(span, createRows(4000))).not.toEqual([]);
+    expect(listWarnings(span, createRows(4000), createRows(100))).toEqual([]);
   });
 
   it('does not warn if a dominant router reports almost zero', () => {

@@ -82,7 +82,7 @@ export function checkAgainstFleet(
 
 function comparePair(
   { layout: { keys, fields }, source }: KnownRound,
-  { index, units }: ContributedPair,
+  { index, units, periodUnits = units }: ContributedPair,
   name: Measure['name'],
 ): Difference | undefined {
   if (source.kind !== 'sums' || isClosed({ keys, fields }, source.sums, index)) return undefined;
@@ -91,6 +91,9 @@ function comparePair(
   const own = estimateMean(fields, name, units, 0)?.mean;
   const others = estimateMean(fields, name, remainder, Math.sqrt(source.noiseVariance));
   if (own === undefined || !others || !isSuspicious(fields, name, own, others)) return undefined;
+  // Carried totals can contain a mistake that the owner has since corrected.
+  const latest = estimateMean(fields, name, periodUnits, 0)?.mean;
+  if (latest === undefined || !isSuspicious(fields, name, latest, others)) return undefined;
   return { key: keys[index], own, others: others.mean };
 }
 

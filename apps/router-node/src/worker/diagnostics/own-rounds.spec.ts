@@ -111,7 +111,7 @@ describe('when some pairs remain closed', () => {
 
   it('names the closed model, and the closed task of an open model', () => {
     const { rounds, contributed } = close(['a:y', 'b:x', 'b:y']);
-    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)).toMatchObject([
+    expect(checkClosedPairs(rounds, contributed, noSignals, { minimum })).toMatchObject([
       {
         severity: 'note',
         detail: expect.stringMatching(/decrypt b, a:y, so.* 2,005 of this node's 2,705 requests/),
@@ -121,7 +121,7 @@ describe('when some pairs remain closed', () => {
 
   it('names only the task if other routers have opened the model', () => {
     const { rounds, contributed } = close(['b:x']);
-    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)[0].detail).toContain('decrypt b:x, so');
+    expect(checkClosedPairs(rounds, contributed, noSignals, { minimum })[0].detail).toContain('decrypt b:x, so');
   });
 
   it.each([
@@ -130,13 +130,13 @@ describe('when some pairs remain closed', () => {
     ['signals', ['b:x', 'b:y'], { getRound: () => ({}) as SignalReport }, false],
   ])('points only to a table that exists: %s', (_, keys, signals, hasTable) => {
     const { rounds, contributed } = close(keys);
-    const [note] = checkClosedPairs(rounds, contributed, signals, minimum);
+    const [note] = checkClosedPairs(rounds, contributed, signals, { minimum });
     expect(JSON.stringify(note).includes('Your own values')).toBe(hasTable);
   });
 
   it('ignores a closed pair that the node did not use', () => {
     const { rounds, contributed } = close(['b:y']);
-    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)).toEqual([]);
+    expect(checkClosedPairs(rounds, contributed, noSignals, { minimum })).toEqual([]);
   });
 
   it('does not report the measures of a closed pair as published', () => {

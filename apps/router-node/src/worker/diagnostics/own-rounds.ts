@@ -6,15 +6,15 @@ import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
-import { isClosed, isWatchKey, type PairMinimum } from '@secagg/schema/internal';
-import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
+import { carriesTotals, findScoreTarget, isClosed, isWatchKey, type KeyedLayout } from '@secagg/schema/internal';
+import { type ContributedPair, type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type SignalRecords } from '../../store/observations/signals/signal-records';
 import { requestsEncrypted } from './contribution-conditions';
 import { checkAgainstFleet } from './fleet-differences';
 import { LastResult } from '../last-result';
 import { checkMeasureShares } from './measure-shares';
-import { checkSparseScores } from './sparse-scores';
+import { checkSparseScores, type RoundContext } from './sparse-scores';
 
 interface Findings {
   readonly warnings: readonly Condition[];
@@ -25,29 +25,36 @@ export class OwnRounds {
   private readonly findings = new LastResult<Findings>();
 
   constructor(
-    private readonly tables: Pick<ObservationTables, 'buckets' | 'contributed' | 'localSignal' | 'sample'>,
+    private readonly tables: Pick<ObservationTables, 'buckets' | 'carried' | 'contributed' | 'localSignal' | 'sample'>,
     private readonly scoresPerPair: number | undefined,
   ) {}
 
   /** @param rounds the verified rounds, latest first */
   review(rounds: readonly KnownRound[]): Findings {
-    const { contributed, buckets, localSignal, sample } = this.tables;
+    const { carried, contributed, buckets, localSignal, sample } = this.tables;
     const { signed } = buckets;
     const { bucketLimit, quota } = sample.sampler;
-    const limits = { requests: bucketLimit, quota: quota?.quota, scoresPerPair: this.scoresPerPair };
-    return this.findings.get([rounds.map(({ round }) => round), contributed.listIds(), signed], () => ({
+    const scoresPerPair = findScoreTarget(this.scoresPerPair, {
+      input: 'requests',
+      fields: rounds.at(0)?.layout.fields ?? [],
+    });
+    const limits = { requests: bucketLimit, quota: quota?.quota, scoresPerPair };
+    // If a later round lacks this node, it may have ended the spans of the node's totals.
+    const isRetained = carried.list().some(({ round, isVerified }) => isVerified && round === rounds.at(0)?.round);
+    const context = { minimum: signed?.minimum, isRetained };
+    return this.findings.get([rounds.map(({ round }) => round), contributed.listIds(), signed, context], () => ({
       // Without a limit per pair, one router with wrong units could cause a warning at all the others.
       warnings: signed ? checkAgainstFleet(rounds, contributed) : [],
       notes: [
-        ...checkClosedPairs(rounds, contributed, localSignal.records, signed?.minimum),
+        ...checkClosedPairs(rounds, contributed, localSignal.records, context),
         ...checkMeasureShares(rounds, contributed),
-        ...(signed ? checkSparseScores(rounds, contributed, localSignal.records, limits) : []),
+        ...(signed ? checkSparseScores(rounds, contributed, localSignal.records, limits, context) : []),
       ],
     }));
   }
 }
 
-/** This node's requests of one pair in a round. */
+/** This node's requests of one pair in a round's own period. */
 interface OwnPair {
   readonly key: string;
   readonly model: string;
@@ -61,16 +68,21 @@ export function checkClosedPairs(
   rounds: readonly KnownRound[],
   contributed: Pick<ContributedPairs, 'get'>,
   signals: Pick<SignalRecords, 'getRound'>,
-  minimum: PairMinimum | undefined,
+  { minimum, isRetained }: RoundContext,
 ): Condition[] {
   const latest = rounds.find(({ isOurs }) => isOurs);
   if (!latest) return [];
-  const pairs = listOwnPairs(latest, contributed);
-  const lost = countRequests(pairs.filter(({ isOpen }) => !isOpen));
+  const pairs = readOwnPairs(latest, contributed);
+  const closed = pairs.filter(({ isOpen }) => !isOpen);
+  const lost = countRequests(closed);
   if (lost === 0) return [];
+  const { round, layout, spans } = latest;
+  const carried = isRetained ? countRequests(closed.filter(({ key }) => !spans?.[key])) : 0;
+  const counts = { lost, carried, total: countRequests(pairs) };
+  const isFleetCarrying = carriesTotals(layout.fields);
   const names = listClosedNames(pairs, listOpenModels(latest));
-  const hasOwnTable = signals.getRound(roundKey(latest.cluster, latest.round)) === undefined;
-  return [requestsEncrypted({ round: latest.round, names, lost, total: countRequests(pairs), minimum, hasOwnTable })];
+  const hasOwnTable = signals.getRound(roundKey(latest.cluster, round)) === undefined;
+  return [requestsEncrypted({ round, names, ...counts, isFleetCarrying, minimum, hasOwnTable })];
 }
 
 /** Includes the models whose open pairs have only other routers' requests. */
@@ -82,21 +94,28 @@ function listOpenModels({ layout, source }: KnownRound): Set<string> {
 
 /** Counts this node's requests in the pairs that a round did not decrypt. */
 export const countEncrypted = (round: KnownRound, contributed: Pick<ContributedPairs, 'get'>): number =>
-  countRequests(listOwnPairs(round, contributed).filter(({ isOpen }) => !isOpen));
+  countRequests(readOwnPairs(round, contributed).filter(({ isOpen }) => !isOpen));
 
-/** Omits shared comparisons. The list is empty if the round has no plain sum. */
-function listOwnPairs(
+/** The list is empty if the round has no plain sum. */
+const readOwnPairs = (
   { cluster, round, layout, source }: KnownRound,
   contributed: Pick<ContributedPairs, 'get'>,
+): OwnPair[] =>
+  source.kind === 'sums' ? listOwnPairs(layout, source.sums, contributed.get(roundKey(cluster, round))) : [];
+
+/** Omits shared comparisons, and the requests that the round carried from earlier periods. */
+export function listOwnPairs(
+  layout: KeyedLayout,
+  sums: Float64Array,
+  contributed: readonly ContributedPair[] = [],
 ): OwnPair[] {
-  if (source.kind !== 'sums') return [];
   const pairs: OwnPair[] = [];
-  for (const { index, units } of contributed.get(roundKey(cluster, round)) ?? []) {
+  for (const { index, units, periodUnits = units } of contributed) {
     const key = layout.keys[index];
-    if (isWatchKey(key)) continue;
+    if (isWatchKey(key) || periodUnits[0] === 0) continue;
     // The first field of a pair is `samples`, which counts its requests.
-    const requests = units[0] / layout.fields[0].scale;
-    const isOpen = !isClosed(layout, source.sums, index);
+    const requests = periodUnits[0] / layout.fields[0].scale;
+    const isOpen = !isClosed(layout, sums, index);
     pairs.push({ key, model: splitSignalKey(key).model, requests, isOpen });
   }
   return pairs;
@@ -113,5 +132,5 @@ function listClosedNames(pairs: readonly OwnPair[], openModels: ReadonlySet<stri
   return [...requestsByName].sort(([, a], [, b]) => b - a).map(([name]) => name);
 }
 
-const countRequests = (pairs: readonly OwnPair[]): number =>
+export const countRequests = (pairs: readonly OwnPair[]): number =>
   Math.round(pairs.reduce((sum, { requests }) => sum + requests, 0));

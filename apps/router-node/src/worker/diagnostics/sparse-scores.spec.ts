@@ -2,10 +2,12 @@
 import { type Condition } from '@secagg/conditions';
 import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
 import { type KnownRound } from '@secagg/node-feature/core-types';
+import { applyMinimums } from '@secagg/protocol/internal';
 import {
   addRounds,
   createSignedLayout,
   decodeTotals,
+  isMeasureClosed,
   type PoolableRound,
   presentResult,
   type SignalReport,
@@ -79,18 +81,18 @@ it.each([
   [250, 1],
 ])('asks for other members if a minimum closed a quality with %i own scores', (scores, remedies) => {
   const minimum = { ...pairs.minimum, measures: {} };
-  const gated = createSignedRoundLayout(
-    ['a:general'],
-    createSignedLayout({ pairs: { ...pairs, minimum, maxScores: 250 }, measures }),
-  );
+  const signed = createSignedLayout({ pairs: { ...pairs, minimum, maxScores: 250 }, measures });
+  const gated = createSignedRoundLayout(['a:general'], signed);
   const own = listUsedPairs(gated, sumRows(gated, createRows(scores), 0, random).sums);
   const round = {
     ...createRound([]),
     layout: gated,
     source: { ...sumRows(gated, createRows(0), 0, random), noiseVariance: variance, layout: gated },
   };
-  const [condition] = checkSparseScores([round], { get: () => own }, { getRound: () => undefined }, LIMITS);
-  expect(condition.detail).toMatch(/about 407 scores per pair from at least two routers/);
+  const [condition] = checkSparseScores([round], { get: () => own }, { getRound: () => undefined }, LIMITS, {
+    minimum: signed.pairs?.minimum,
+  });
+  expect(condition.detail).toMatch(/about 355 scores per pair from at least two routers/);
   expect(condition.remedies).toHaveLength(remedies);
   expect(JSON.stringify(condition.remedies)).not.toMatch(/alone|--max-scores|Last week/);
 });
@@ -115,4 +117,51 @@ it.each([
     return presentResult({ ...decoded, privacy: { unit: 'request' } }, rounds).signal.reward_signals['a:general'];
   });
   expect(trials.filter((entry) => entry.quality_score !== undefined).length).toBeGreaterThanOrEqual(36);
+});
+
+describe('in a fleet that carries totals', () => {
+  const signed = createSignedLayout({
+    pairs: { ...pairs, minimum: { ...pairs.minimum, measures: {} }, maxScores: 250, carry: true },
+    measures,
+  });
+  const gated = createSignedRoundLayout(['a:general'], signed);
+  const sum = (rows: Rows) => sumRows(gated, rows, 0, random);
+
+  function checkSpan(sent: Rows, period: Rows, spans?: KnownRound['spans']): Condition[] {
+    const own = listUsedPairs(gated, sum(sent).sums, sum(period).sums);
+    const source = { ...sum(createRows(0)), noiseVariance: variance, layout: gated };
+    const round = { ...createRound([]), layout: gated, source, spans };
+    const context = { minimum: signed.pairs?.minimum, isRetained: true };
+    return checkSparseScores([round], { get: () => own }, { getRound: () => undefined }, LIMITS, context);
+  }
+
+  it('states the number of scores above which the committee decrypts', () => {
+    const needed = Number(/about (\d+) scores/.exec(checkSpan(createRows(20), createRows(20))[0].detail)?.[1]);
+    const terms = {
+      layout: { ...gated, pair_minimum: signed.pairs?.minimum },
+      privacy: { noise_variance_numerator: Math.round(variance / 6), noise_variance_denominator: 1 },
+    };
+    const isClosedWith = (scores: number): boolean => {
+      const { sums } = sum(createRows(scores));
+      applyMinimums(terms, 6, sums);
+      return isMeasureClosed(gated, sums, 0, 'quality');
+    };
+    expect([needed - 1, needed].map(isClosedWith)).toEqual([true, false]);
+  });
+
+  it('advises waiting for scores that have another attempt', () => {
+    const [{ detail, remedies }] = checkSpan(createRows(20), createRows(20));
+    expect(detail).toMatch(/at most 20; the node carries its scores to a later round$/);
+    expect(remedies[0].text).toMatch(/^wait for/);
+  });
+
+  it('asks for more scores after their span has stayed closed', () => {
+    const [{ detail, remedies }] = checkSpan(createRows(140), createRows(20), { 'a:general': { scores: 0 } });
+    expect(detail).toMatch(/at most 140, including the carried scores$/);
+    expect(JSON.stringify(remedies)).not.toContain('wait');
+  });
+
+  it('does not mistake a span at the limit for a busy period', () => {
+    expect(checkSpan(createRows(140), [[bare, 400]], { 'a:general': { requests: 0, scores: 0 } })).toEqual([]);
+  });
 });

@@ -1,20 +1,29 @@
 /** Explains why a round withheld the quality of a busy pair, although the gateway scores some of its requests. */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
+import { countNeededScores, roundKey } from '@secagg/protocol/internal';
 import {
   addRounds,
-  countScoresToPublish,
   decodeTotals,
   findScoreLimit,
   hasSums,
+  isValueClosed,
   locateGatedMeasures,
+  type PairMinimum,
   type PoolableRound,
   presentResult,
 } from '@secagg/schema/internal';
 import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type SignalRecords } from '../../store/observations/signals/signal-records';
+import { getShareVariance } from '../rounds/verified-rounds';
 import { type ScoreLimits, scoresTooFew } from './contribution-conditions';
+
+/** What the node knows about a round, apart from its result. */
+export interface RoundContext {
+  readonly minimum?: PairMinimum | undefined;
+  /** Whether the node has retained the totals that the round left encrypted. */
+  readonly isRetained?: boolean;
+}
 
 /** @param rounds the verified rounds, latest first */
 export function checkSparseScores(
@@ -22,26 +31,39 @@ export function checkSparseScores(
   contributed: Pick<ContributedPairs, 'get'>,
   signals: Pick<SignalRecords, 'getRound'>,
   limits: ScoreLimits,
+  { minimum, isRetained }: RoundContext = {},
 ): Condition[] {
   const latest = rounds.find(({ isOurs }) => isOurs);
   if (!latest || !hasSums(latest)) return [];
-  const { cluster, round, layout, source } = latest;
-  const needed = countScoresToPublish(layout.fields, source.noiseVariance);
+  const { cluster, round, layout, source, participants, spans } = latest;
+  const needed = countNeededScores({ ...layout, pair_minimum: minimum }, getShareVariance(latest), participants);
   // A contribution from signals has no sample of requests.
   if (needed === undefined || signals.getRound(roundKey(cluster, round))) return [];
 
   const maxScores = findScoreLimit(layout.fields);
   const scoreField = layout.fields.findIndex(({ name }) => name === 'quality_samples');
-  const sparse = (contributed.get(roundKey(cluster, round)) ?? []).flatMap(({ index, units }) => {
-    const [requests, scores] = [0, scoreField].map((field) => Math.round(units[field] / layout.fields[field].scale));
-    return requests >= limits.requests && scores > 0 && scores < needed ? { key: layout.keys[index], scores } : [];
+  const sparse = (contributed.get(roundKey(cluster, round)) ?? []).flatMap(({ index, units, periodUnits = units }) => {
+    const requests = Math.round(periodUnits[0] / layout.fields[0].scale);
+    const scores = Math.round(units[scoreField] / layout.fields[scoreField].scale);
+    return requests >= limits.requests && scores > 0 && scores < needed
+      ? { key: layout.keys[index], index, scores }
+      : [];
   });
   if (sparse.length === 0) return [];
 
   const withheld = listWithheldQuality(cluster, latest);
-  const pairs = sparse.filter(({ key }) => withheld.has(key));
+  const found = sparse.flatMap(({ key, index, scores }) => {
+    const isWaiting = isRetained && isValueClosed(layout, source.sums, index, 'scores');
+    const state = spans?.[key]?.scores === undefined ? (isWaiting ? 'waiting' : undefined) : 'tried';
+    return withheld.has(key) ? ({ key, scores, state } as const) : [];
+  });
+  // The states need different advice, and scores that get no further attempt matter most.
+  const first = found.find(({ state }) => state !== 'waiting') ?? found.at(0);
+  if (!first) return [];
+  const carrying = first.state;
+  const pairs = found.filter(({ state }) => state === carrying);
   const hasMinimum = locateGatedMeasures(layout.fields).some(({ name }) => name === 'quality');
-  return pairs.length > 0 ? [scoresTooFew({ round, pairs, needed, maxScores, hasMinimum, ...limits })] : [];
+  return [scoresTooFew({ round, pairs, needed, maxScores, hasMinimum, carrying, ...limits })];
 }
 
 /** Lists the pairs that the served result has without a quality. It omits closed and watched pairs. */

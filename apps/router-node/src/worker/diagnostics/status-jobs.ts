@@ -1,4 +1,5 @@
 /** The store's service for the node's status. */
+import { carriesNothing } from '../../conditions/limit-conditions';
 import { checkStoreLimits } from '../../conditions/store-limits';
 import { type ReportOutcome } from '../../store/observations/rows/report-tally';
 import { type AccountReport } from '../account/account';
@@ -115,6 +116,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
       ...splitOutcomes.check(now(), tables.buckets.matcher),
       ...notes,
       ...checkStoreLimits(tables.buckets.signed, tables.sample.sampler, options.config),
+      ...(tables.buckets.signed?.carry && options.config.requestsPerRequester !== undefined ? [carriesNothing()] : []),
     ],
     mixedNames: misnamed.listMixedNames(now()),
     warnings: [...warnings, ...checkAliasPatterns(tables, options.aliases, aliases), ...misnamed.check(now())],

@@ -28,6 +28,8 @@ export class RoundPreparation {
   /** True while the store has a claim for the round, but no contribution. */
   isIncomplete = false;
   readonly round: AnnouncedRound;
+  /** The vector without the totals that the round carries, if it carries any. */
+  private periodVector: Float64Array | undefined;
 
   constructor(
     private readonly tables: ObservationTables,
@@ -74,6 +76,7 @@ export class RoundPreparation {
 
   private take(data: ChosenData): void {
     const { tables, round } = this;
+    if (round.config.carried) this.periodVector = data.vector.slice();
     // The features must learn the vector that the node sends, so this comes first.
     if (!data.read) applyCarrying(tables.carried, this.options, round.config, data, this.now());
     data.take(round.key);
@@ -92,7 +95,7 @@ export class RoundPreparation {
     const { tables, round, preparation } = this;
     const { layout } = round.config;
     const counts = readRequestCounts(layout, vector);
-    if (!layout.vector) tables.contributed.put(round.key, listUsedPairs(layout, vector), this.now());
+    if (!layout.vector) tables.contributed.put(round.key, listUsedPairs(layout, vector, this.periodVector), this.now());
     const signer = { id: this.options.identity.id, secretKey: preparation.secretKey };
     const contribution = prepareContribution(round, signer, vector, systemRandom, preparation.seenAtMs);
     return { ...contribution, counts, observations, warnings };

@@ -95,7 +95,7 @@ export class RoundJobs {
     const step = (): boolean => {
       const isDone = tables.claims.settleNextChunk(roundKey, outcome, {
         beforeRelease() {
-          account.settle(roundKey, outcome);
+          account.settle(roundKey, outcome, published);
           tables.carried.settle(roundKey, outcome, published);
         },
         afterReturn: () => tables.sample.sampler.reviewReturnedRows(),

@@ -1,7 +1,7 @@
 /** Holds the verified rounds on the store's thread, for the trial and the features. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol/internal';
-import { TOTALS } from '@secagg/schema/internal';
+import { type PoolableRound, TOTALS } from '@secagg/schema/internal';
 
 export interface RoundsChange {
   readonly added: readonly KnownRound[];
@@ -25,6 +25,15 @@ export class VerifiedRounds {
     this.totals = held.filter(({ cluster }) => cluster === TOTALS);
   }
 }
+
+/** Returns the variance of one router's noise, from which the thresholds follow. It is rounded to a squared unit. */
+export const getShareVariance = ({
+  source,
+  participants,
+}: PoolableRound): Record<'numerator' | 'denominator', number> => ({
+  numerator: Math.round(source.noiseVariance / participants),
+  denominator: 1,
+});
 
 const getRoundKey = ({ cluster, round }: KnownRound): string => roundKey(cluster, round);
 

@@ -10,12 +10,12 @@ import { planNoise } from '@secagg/dp-noise';
 import { type ClusterPolicy, type FieldSpec, type RoundConfig } from '@secagg/schema';
 import {
   buildSignedFields,
+  countScoresToPublish,
   findPresence,
   fitMeasureCaps,
   isWatchKey,
   locateGatedMeasures,
   type PairMinimum,
-  type PresenceMeasureName,
   requestNorm,
   type SignedLayout,
   type SignedPairs,
@@ -33,6 +33,7 @@ const DEFAULT_REQUESTS = 400;
 /** The same applies to the values of a measure, although fewer requests have them. */
 const DEFAULT_VALUES = 100;
 
+type PresenceLayout = Pick<RoundConfig['layout'], 'fields' | 'pair_minimum'>;
 type Variance = InputTerms['variance'];
 
 export interface RoundTerms extends Pick<RoundConfig, 'layout'> {
@@ -75,6 +76,28 @@ const getNoiseMargin = (variance: Variance, contributions: number, deviations: n
 /** Returns the largest sum of a measure's presence, in units, at which the measure remains closed. */
 export const getMeasureThreshold = (cap: number, scale: number, variance: Variance, size: number): number =>
   cap * scale + getNoiseMargin(variance, size, THRESHOLD_DEVIATIONS);
+
+/** Returns the number of values above which each measure with a minimum opens. Every message states these numbers. */
+export const countNeededValues = (
+  { fields, pair_minimum: minimum }: PresenceLayout,
+  variance: Variance,
+  size: number,
+): NonNullable<PairMinimum['measures']> =>
+  toRecord(locateGatedMeasures(fields), ({ name, presence }) => {
+    const { scale } = fields[presence];
+    return [name, Math.ceil(getMeasureThreshold(minimum?.measures?.[name] ?? 0, scale, variance, size) / scale)];
+  });
+
+/**
+ * Returns the number of scores that a round needs to publish a pair's quality, or undefined if it has no quality. That
+ * is the minimum, unless the result would withhold so few scores as noise.
+ */
+export function countNeededScores(layout: PresenceLayout, variance: Variance, size: number): number | undefined {
+  const aboveNoise = countScoresToPublish(layout.fields, (size * variance.numerator) / variance.denominator);
+  return aboveNoise === undefined
+    ? undefined
+    : Math.max(aboveNoise, countNeededValues(layout, variance, size).quality ?? 0);
+}
 
 /**
  * Returns whether the presence of each key exceeds its threshold, for each measure of `locateGatedMeasures`. The result
@@ -149,18 +172,17 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
   const size = Math.max(expected.routers, participants);
   const countRequests = (deviations: number): number =>
     Math.ceil(getMargin(routers, variance, size, deviations) / scale);
-  const countValues = (deviations: number, add: (name: PresenceMeasureName, values: number) => number) =>
-    toRecord(locateGatedMeasures(fields), ({ name, presence }) => [
-      name,
-      add(name, Math.ceil(getNoiseMargin(variance, size, deviations) / fields[presence].scale)),
-    ]);
+  const caps = toRecord(locateGatedMeasures(fields), ({ name, presence }) => [
+    name,
+    Math.max(DEFAULT_VALUES, Math.ceil(getNoiseMargin(variance, size, PLANNED_DEVIATIONS) / fields[presence].scale)),
+  ]);
   const minimum: PairMinimum = {
     routers,
     requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))),
-    ...fitCaps(countValues(PLANNED_DEVIATIONS, (_, values) => Math.max(DEFAULT_VALUES, values))),
+    ...fitCaps(caps),
     ...((!signed || signed.hides_counts) && { hides_counts: true }),
   };
-  const neededValues = countValues(THRESHOLD_DEVIATIONS, (name, values) => (minimum.measures?.[name] ?? 0) + values);
+  const neededValues = countNeededValues({ fields, pair_minimum: minimum }, variance, size);
   const neededRequests = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);
   const lowestCap = countRequests(MIN_DEVIATIONS);
   const problem =

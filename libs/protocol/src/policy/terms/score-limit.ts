@@ -1,13 +1,7 @@
 /** The limit on the scores that a router counts for one pair (docs/reference/fleet.md, "The limit on scores"). */
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  buildSignedFields,
-  countScoresToPublish,
-  countsScoredRequests,
-  MAX_SCORES_PER_PAIR,
-  SCORES_PER_PAIR,
-} from '@secagg/schema/internal';
-import { type ExpectedRound, planPairVariance } from '../../core/round/pair-minimum';
+import { buildSignedFields, countsScoredRequests, MAX_SCORES_PER_PAIR, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { countNeededScores, type ExpectedRound, planPairVariance } from '../../core/round/pair-minimum';
 import { type Draft, type SignedCluster } from '../draft';
 import { type Consent, type Member, type Term } from '../term';
 import { relyOnLimit } from '../wording';
@@ -92,12 +86,9 @@ function warnAboutLowLimit({ cluster }: SignedCluster, { routers }: ExpectedRoun
   const limit = getLimit(cluster);
   if (!limit || !layout?.pairs) return [];
   const fields = buildSignedFields(layout);
-  const { numerator, denominator } = planPairVariance(
-    { ...cluster, layout: { ...layout, pairs: layout.pairs } },
-    fields,
-  );
+  const variance = planPairVariance({ ...cluster, layout: { ...layout, pairs: layout.pairs } }, fields);
   const size = Math.max(routers, cluster.min_participants_per_group);
-  const needed = countScoresToPublish(fields, (size * numerator) / denominator) ?? 0;
+  const needed = countNeededScores({ fields, pair_minimum: layout.pairs.minimum }, variance, size) ?? 0;
   if (size * limit >= needed) return [];
   return [
     `a round needs about ${needed} scores to publish a pair's quality, but ${size} routers can count only ` +

@@ -44,7 +44,11 @@ export const checkStatus = (status: RouterNodeStatus, situation: Situation): str
 
 function checkAccount({ account }: RouterNodeStatus, { truth, fault }: Situation): string[] {
   if (!account) return ['the status has no account'];
-  const entries = [account.current, ...account.periods];
+  // The scenes' closed models never open, so their carried requests stay encrypted too.
+  const entries = [account.current, ...account.periods].map(({ outcomes: { carried, ...outcomes }, ...entry }) => ({
+    ...entry,
+    outcomes: carried ? addCounts([outcomes, { encrypted: carried }]) : outcomes,
+  }));
   const expected = addCounts([truth.current, ...truth.periods.map(({ outcomes }) => outcomes)]);
   const requests = sum(entries.map((entry) => entry.requests));
   const problems = compareCounts('all periods', { requests: sumCounts(expected) }, { requests });

@@ -44,6 +44,8 @@ export interface Settlement {
   readonly own: AccountPeriod;
   /** Undefined until the worker thread has received the round's result. */
   readonly encrypted?: number | undefined;
+  /** The part of `encrypted` that none of the node's later rounds has tried again or ended, by model–task pair. */
+  readonly carried?: Readonly<Record<string, number>>;
   /** A renaming that still lasted in this period. It outlives the periods in which it began. */
   readonly renaming?: Renaming;
 }

@@ -35,6 +35,17 @@ export interface RetainedRound {
   readonly isVerified: boolean;
 }
 
+/** A round whose totals are stored, and which awaits its outcome. */
+export interface PendingRound {
+  /** Absent if the round carries nothing. */
+  readonly carried?: Carried;
+  /** The keys to which `carried` refers. */
+  readonly keys: readonly string[];
+}
+
+const readPending = (text: SqlValue): PendingRound =>
+  text === null ? { keys: [] } : (JSON.parse(text as string) as PendingRound);
+
 const TABLE = 'carried_totals';
 
 /** All methods that write run in the caller's transaction. */
@@ -53,7 +64,7 @@ export class CarriedTotals {
       round,
       time_ms: timeMs,
       fields: nameFields(layout.fields),
-      carried: carried ? JSON.stringify({ ...carried, rounds: [] }) : null,
+      carried: carried ? JSON.stringify({ carried, keys: layout.keys } satisfies PendingRound) : null,
       body: this.sealed.seal(JSON.stringify(totals), TABLE, id),
     });
   }
@@ -68,6 +79,12 @@ export class CarriedTotals {
     const sql = `SELECT id, body FROM ${TABLE} WHERE round_key = ? AND is_verified AND fields = ? AND time_ms >= ?`;
     const row = this.database.get(sql, roundKey, nameFields(fields), nowMs - MAX_CARRY_MS);
     return row && this.open(row);
+  }
+
+  /** Returns undefined if the round has been settled, or if the node retains nothing of it. */
+  getPending(roundKey: string): PendingRound | undefined {
+    const row = this.database.get(`SELECT carried FROM ${TABLE} WHERE round_key = ? AND NOT is_verified`, roundKey);
+    return row && readPending(row[0]);
   }
 
   /** Returns the stored rounds, oldest first. */
@@ -108,7 +125,7 @@ export class CarriedTotals {
 
   private deleteSpentValues(ownId: number, carried: string | null, { layout, sums }: PublishedSums): void {
     const { database } = this;
-    const spent = listSpentValues({ layout, carried: carried ? (JSON.parse(carried) as Carried) : undefined }, sums);
+    const spent = listSpentValues({ layout, carried: readPending(carried).carried }, sums);
     database.run(`UPDATE ${TABLE} SET is_verified = 1, carried = NULL WHERE id = ?`, ownId);
     const latest = `SELECT id FROM ${TABLE} WHERE is_verified ORDER BY id DESC LIMIT ${MAX_CARRIED_ROUNDS}`;
     database.run(`DELETE FROM ${TABLE} WHERE is_verified AND id NOT IN (${latest})`);

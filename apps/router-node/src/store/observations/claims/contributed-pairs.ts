@@ -13,14 +13,26 @@ export interface ContributedPair {
   readonly index: number;
   /** One value for each of the round's fields. */
   readonly units: readonly number[];
+  /** The values of the round's own period. Present only if carried totals have changed `units`. */
+  readonly periodUnits?: readonly number[];
 }
 
-/** Copies the pairs that have requests. */
-export function listUsedPairs({ keys, fields }: RoundLayout, vector: Float64Array): ContributedPair[] {
+/**
+ * Copies the pairs that have requests.
+ * @param periodVector the vector before the node added any carried totals
+ */
+export function listUsedPairs(
+  { keys, fields }: RoundLayout,
+  vector: Float64Array,
+  periodVector = vector,
+): ContributedPair[] {
   const width = fields.length;
   return keys.flatMap((_, index) => {
     const units = vector.subarray(index * width, (index + 1) * width);
-    return units[0] > 0 ? { index, units: Array.from(units) } : [];
+    if (units[0] <= 0) return [];
+    const periodUnits = periodVector.subarray(index * width, (index + 1) * width);
+    const isCarried = units.some((value, f) => value !== periodUnits[f]);
+    return { index, units: Array.from(units), ...(isCarried && { periodUnits: Array.from(periodUnits) }) };
   });
 }
 

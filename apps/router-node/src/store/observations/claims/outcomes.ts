@@ -9,6 +9,7 @@ export type Outcome =
   | 'waiting'
   | 'in_round'
   | 'published'
+  | 'carried'
   | 'encrypted'
   | 'other_copy'
   | 'before_first_period'
