@@ -24,6 +24,10 @@ it('has no such column, but suggests more rounds, between two attempts', () => {
   expect([table.includes('Carried'), table.includes('--rounds 28')]).toEqual([false, true]);
 });
 
+it('does not report a dated value as decrypted in only some rounds', () => {
+  expect(formatResultTable(serveSignal(stored, rounds.slice(2, 9)), layout)).not.toContain('Only some rounds');
+});
+
 it('appends the spans to the CSV, and leaves those of a withheld value empty', () => {
   const csv = formatResultCsv([latest]);
   const [start, end] = ['2026-01-08T00:00:00.000Z', '2026-02-05T00:00:00.000Z'];

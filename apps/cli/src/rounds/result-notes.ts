@@ -47,11 +47,11 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
   const closed = describeClosedPairs(served);
   return [
     ...(table.cells.length === 0 ? describeCatalogue(served) : []),
-    ...suggestPooling(served, withheld),
+    ...(suggestLongSpan(served, layout) ?? suggestPooling(served, withheld)),
     ...describeWithheldPairs(withheld),
     ...(closed ? [closed] : []),
     ...listMeasureNotes(served),
-    ...explainCarrying(served, layout),
+    ...(hasCarried(served) ? ['A carried value includes earlier rounds in which it stayed encrypted.'] : []),
     ...describeSkippedRounds(served),
     ...(table.cells.length > 0 ? explainCells(served, layout, table) : []),
   ];
@@ -91,21 +91,24 @@ function suggestPooling({ pooled, signal, details }: PublishedSignal, withheld: 
   ];
 }
 
-function explainCarrying({ withheld, details, pooled }: PublishedSignal, { fields }: Layout): string[] {
-  const hasCarried = Object.values(details).some(
-    ({ spans }) => spans?.requests?.is_carried ?? spans?.scores?.is_carried,
-  );
+function suggestLongSpan({ signal, withheld, pooled }: PublishedSignal, { fields }: Layout): string[] | undefined {
   const isRetried = ({ reason, measure }: Withheld): boolean =>
     reason === 'few_routers' || (reason === 'few_suppliers' && measure === 'quality_score');
-  const suggestsRounds =
-    carriesTotals(fields) && withheld.some(isRetried) && (pooled?.rounds.length ?? 1) < ROUNDS_PER_LONG_SPAN;
+  const rounds = pooled?.rounds.length ?? 1;
+  if (
+    !carriesTotals(fields) ||
+    !withheld.some(isRetried) ||
+    rounds >= Math.min(ROUNDS_PER_LONG_SPAN, signal.aggregation_round)
+  )
+    return undefined;
   return [
-    hasCarried && 'A carried value includes earlier rounds in which it stayed encrypted.',
-    suggestsRounds &&
-      'An encrypted pair or quality is tried again after one or four weeks. ' +
-        `\`round result --rounds ${ROUNDS_PER_LONG_SPAN}\` includes those attempts.`,
-  ].filter((note) => note !== false);
+    'An encrypted pair or quality is tried again after one or four weeks. ' +
+      `\`round result --rounds ${ROUNDS_PER_LONG_SPAN}\` includes those attempts, and costs no budget.`,
+  ];
 }
+
+const hasCarried = ({ details }: DecodedSums): boolean =>
+  Object.values(details).some(({ spans }) => spans?.requests?.is_carried ?? spans?.scores?.is_carried);
 
 function describeWithheldPairs(withheld: readonly Withheld[]): string[] {
   const counts = new Map<string, number>();

@@ -61,6 +61,18 @@ describe('in a history', () => {
     expect(captions.join(' ')).not.toMatch(/Fell|Rose/);
   });
 
+  it('allows a span the same variation as a single round', () => {
+    const points = [220, 160].map((value, week) => ({
+      fromMs: 7 * week * DAY_MS,
+      toMs: (7 * week + 6) * DAY_MS,
+      shown: { value, low: 0.6 * value, high: 1.8 * value },
+      error: 0.06 * value,
+      isCarried: true,
+    }));
+    const series = { column: 'speed_p50', title: '', factor: 1, step: 'week', points } as const;
+    expect(writeCaption(series, context)).toContain('no clear change');
+  });
+
   it('dates a real change within the two spans that adjoin it', async () => {
     const changed = simulateSmallFleet(45, { change: (round) => (round > 21 ? { success: 0.5 } : {}) });
     const [series] = (await listCharts('weekly', changed)).filter(({ column }) => column === 'success_rate');

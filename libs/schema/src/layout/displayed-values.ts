@@ -218,6 +218,7 @@ export function listClosedModels(result: ClosedPairs): string[] {
 }
 
 interface ClosedPairs extends Entries, Pick<DecodedSums, 'withheld'> {
+  readonly details?: DecodedSums['details'];
   readonly pair_minimum?: PairMinimum | undefined;
   readonly pooled?: {
     readonly rounds: readonly number[];
@@ -259,6 +260,8 @@ export function describeClosedPairs(result: ClosedPairs): string | undefined {
   ];
   const { rounds = [], open_rounds: openRounds = {} } = result.pooled ?? {};
   const partial = Object.entries(openRounds)
+    // A carried value is shown with its dates instead.
+    .filter(([key]) => !result.details?.[key]?.spans?.requests?.is_carried)
     .sort(([, a], [, b]) => a - b)
     .map(([key, count]) => `${key} (${count} of ${rounds.length})`);
   const sentences = [

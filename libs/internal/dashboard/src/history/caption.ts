@@ -138,7 +138,7 @@ function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: nu
     if (detectable >= 1) return `${value}. There is too little data to find a change.`;
     size = `of about ${series.column === 'quality_score' ? detectable.toFixed(2) : `${round(100 * detectable)} points`}`;
   } else if (detectable > Math.LN2) size = `by a factor of about ${round(Math.exp(detectable))}`;
-  const when = isCarried(series, level.last) ? 'once a whole span has it' : 'within a week';
+  const when = isCarried(series, level.last) ? 'after a whole span' : 'within a week';
   return `${value}, with no clear change. A change ${size} would show ${when}.`;
 }
 

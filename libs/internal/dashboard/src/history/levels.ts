@@ -11,6 +11,8 @@ export interface Sample {
   readonly value: number;
   /** One standard error from noise and sampling. */
   readonly error: number;
+  /** Whether the sample includes a carried value, which can make it longer than the history's step. */
+  readonly isCarried?: boolean | undefined;
 }
 
 export interface Scale {
@@ -88,7 +90,10 @@ function listDays(samples: readonly Sample[], { isRelative, dailySpread }: Scale
     const error = Math.hypot(...group.map((sample) => sample.error)) / group.length;
     // A free model has no logarithm.
     const positive = Math.max(value, 2 * error, Number.EPSILON);
-    const days = Math.max(1, Math.round((span.toMs - span.fromMs) / DAY_MS));
+    // A carried value is as close to the noise as a single round, in which a hidden knot moves a percentile by more than its error.
+    const days = group.some(({ isCarried }) => isCarried)
+      ? 1
+      : Math.max(1, Math.round((span.toMs - span.fromMs) / DAY_MS));
     const variance = (isRelative ? error / positive : error) ** 2 + dailySpread ** 2 / days;
     const mean = isRelative ? Math.log(positive) : value;
     return { first: span, last: span, value, error, mean, weight: 1 / variance };

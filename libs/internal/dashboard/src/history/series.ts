@@ -5,13 +5,11 @@ import { type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/inte
 import { COLUMNS, type ColumnName } from '../models/rows';
 import { type Sample } from './levels';
 
-export interface Point extends Pick<Sample, 'fromMs' | 'toMs'> {
+export interface Point extends Pick<Sample, 'fromMs' | 'toMs' | 'isCarried'> {
   /** Absent if the point is a gap. */
   readonly shown?: DisplayedValue;
   /** One standard error from noise and sampling, if the service states it. */
   readonly error?: number | undefined;
-  /** Whether the point includes a carried value, which can make it longer than the step. */
-  readonly isCarried?: boolean;
 }
 
 export interface MeasureSeries {
@@ -90,6 +88,8 @@ export function describeStep({ step, points }: MeasureSeries): string {
 
 /** Returns the points that can show a change. */
 export const listSamples = ({ points }: MeasureSeries): Sample[] =>
-  points.flatMap(({ fromMs, toMs, shown, error }) =>
-    hasValue(shown) ? { fromMs, toMs, value: shown.value, error: error ?? (shown.high - shown.low) / 4 } : [],
+  points.flatMap(({ fromMs, toMs, isCarried, shown, error }) =>
+    hasValue(shown)
+      ? { fromMs, toMs, isCarried, value: shown.value, error: error ?? (shown.high - shown.low) / 4 }
+      : [],
   );
