@@ -191,8 +191,8 @@ export const mutations: readonly Mutation[] = [
     name: 'contributed observations remain queued',
     formerName: 'what was contributed waits for the next round as well',
     file: 'apps/router-node/src/worker/rounds/prepare-round.ts',
-    find: 'this.findLimits());\n      data.take(round.key);',
-    replace: 'this.findLimits());',
+    find: 'data.take(round.key);',
+    replace: '',
   },
   {
     name: 'a restarted node ignores its unsettled rounds',
