@@ -179,14 +179,20 @@ describe(`"${TRIAL}"`, () => {
     expect(text).toMatch(/--input signals.*--signal-cluster-hash.*-disjoint.*--signal-measures latency,quality,cost/);
   });
 
-  describe('when the requests have an unlisted model', () => {
+  it('advises another trial for a file, because this one has received reports', async () => {
     const [, invent, send] = readGuideCommands('README', REQUESTS);
-    const report = `${invent}; ${send.replace(' --dir requests', '')}`;
+    const terminal = paste(`${invent}; ${send.replace(' --dir requests', '')}`);
+    expect([await terminal.exited, terminal.text]).toEqual([1, expect.stringMatching(/start\s+another\s+trial/)]);
+  });
 
-    it('counts them for each node, and fails', async () => {
-      const terminal = paste(report);
-      expect(await terminal.exited).toBe(1);
-      expect(terminal.text.match(/rounds ignore 1,000 calls whose model/g)).toHaveLength(6);
+  describe('when the requests have an unlisted model', () => {
+    const body = JSON.stringify(Array(1000).fill({ model: 'gpt-4', task: 'code', success: true }));
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+    const report = async (port: number): Promise<unknown> =>
+      (await fetchWithToken(trial, `${getUrl(port)}/v1/observations`, init)).json();
+
+    it('counts them in each response', async () => {
+      for (const port of NODE_PORTS) expect(await report(port)).toMatchObject({ accepted: 1000, unlisted: 1000 });
     });
 
     it('follows the empty result with the models and a working command', async () => {
@@ -194,7 +200,7 @@ describe(`"${TRIAL}"`, () => {
       expect(output).toContain('models count: large, reasoning, small.');
       const command = /^ {2}(.*secagg names .*)$/m.exec(output)?.[1];
       expect(output).toMatch(/report\s+more\s+traffic[^]*Before\s+the\s+next\s+round/);
-      await paste(report.replace('"latency_s":8', '"latency_s":9')).exited;
+      await Promise.all(NODE_PORTS.map(report));
       expect(await run(String(command))).toContain('gpt-4:code, the model is not in the catalogue');
     });
   });

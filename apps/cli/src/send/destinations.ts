@@ -92,13 +92,18 @@ export async function waitUntilReady({ name, client }: Destination, onWait: () =
 }
 
 /** @throws CommandError if the node is unreachable, or accepts no exports */
-export async function fetchWindow({ name, client }: Destination): Promise<Window> {
+export async function fetchWindow({ name, client }: Destination, inTrial: boolean): Promise<Window> {
   try {
     const { periods } = await client.status();
     const { earliest_ms: earliestMs } = await client.postCalls(new Uint8Array());
     return { earliestMs: earliestMs ?? undefined, periodMs: periods?.min_ms };
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
+    if (inTrial && error.details.reason === 'gateway')
+      throw new CommandError(
+        `the node ${name} has received reports from a gateway or an example, whose calls could count twice; ` +
+          'stop this trial, and start another trial with --dir',
+      );
     const problem = error.code === 'not_found' ? 'it is not a node of version 0.20.0 or later' : error.message;
     throw new CommandError(`cannot send to ${name}: ${problem}`, { cause: error });
   }

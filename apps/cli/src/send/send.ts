@@ -42,7 +42,7 @@ export async function sendFiles(
     const windows: Window[] = [];
     for (const destination of destinations) {
       if (trial) await waitUntilReady(destination, () => showProgress(`Waiting for ${destination.name} to start`));
-      windows.push(await fetchWindow(destination));
+      windows.push(await fetchWindow(destination, trial));
     }
 
     const isCopied = destinations.length > paths.length;

@@ -57,7 +57,7 @@ it.each([
   [`[${'0,'.repeat(50_000)}0]`, 'limit: 50000'],
   [`[${LINES[0].slice(0, -1)},\n${LINES[1]}]`, 'cannot be read as JSON at line 2'],
   [Buffer.concat([Buffer.from('{}\n'), Buffer.from('{}', 'utf16le')]), 'not saved as UTF-8 (zero byte at line 2)'],
-  [Buffer.from('fd377a585a00', 'hex'), 'save it as UTF-8 text'],
+  [Buffer.from('fd377a585a00', 'hex'), 'compressed with xz'],
   [LINES[0].replace('samples":1', 'samples":{"toString":1}'), 'has no valid signal'],
   [LINES.join(',\n'), /JSON at line 1 .* trailing commas/],
   [`${LINES[0]}\n{"a":}`, 'cannot be read as JSON at line 2'],
