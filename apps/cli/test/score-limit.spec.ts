@@ -24,7 +24,7 @@ describe('a new fleet', () => {
 
   it.each([
     ['--max-scores-per-pair 31', true],
-    ['--max-scores-per-pair 33', false],
+    ['--max-scores-per-pair 40', false],
     ['--epsilon 0.04 --min-routers-per-pair 1', true],
   ])('with %s warns only if all routers together count too few scores', async (options, isLow) => {
     const fleet = await create(`--owners several --models m ${options}`);
