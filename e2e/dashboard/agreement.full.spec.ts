@@ -394,7 +394,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
     it('labels only the row of the slower pair', async () => {
       const labelled = page.getByRole('rowheader', { name: 'your latency is clearly higher' });
-      expect(await labelled.getByRole('button').allTextContents()).toEqual([MODELS[1]]);
+      expect(await labelled.locator('[aria-expanded]').allTextContents()).toEqual([MODELS[1]]);
     });
 
     it('fits the width of a phone', async () => {

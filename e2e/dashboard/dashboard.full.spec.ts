@@ -292,7 +292,7 @@ withBrowser('the dashboard', () => {
       await panel.getByRole('button', { name: 'atlas-pro' }).first().click();
       const marked = await panel
         .getByRole('rowheader', { name: 'worse overall' })
-        .getByRole('button')
+        .locator('[aria-expanded]')
         .allTextContents();
       expect(new Set(marked)).toEqual(new Set(['atlas-pro']));
       await panel.getByText('Net win rate (%), worse since').waitFor();

@@ -196,7 +196,7 @@ const TRAFFIC = {
       const readRows = async (opened: Page): Promise<string[][]> => {
         const table = opened.getByRole('group', { name: 'Models across the fleet' });
         await table.waitFor();
-        const cells = ['th button', '[data-title="Requests"]', '[data-title="Success (%)"]'];
+        const cells = ['[aria-expanded]', '[data-title="Requests"]', '[data-title="Success (%)"]'];
         return Promise.all(cells.map((cell) => table.locator(`tbody ${cell}`).allTextContents()));
       };
       const { page: dashboard } = await fleet.openDashboard(context, 'coordinator');
@@ -226,7 +226,7 @@ const TRAFFIC = {
 
     it('labels only a task that the member used, and names the rounds', async () => {
       const labelled = page.getByRole('rowheader', { name: /clearly lower overall in the last four rounds/ });
-      expect(await labelled.getByRole('button').evaluateAll((all) => all.map((one) => one.ariaLabel))).toEqual([
+      expect(await labelled.locator('[aria-expanded]').evaluateAll((all) => all.map((one) => one.ariaLabel))).toEqual([
         'large, chat',
       ]);
     });

@@ -2,11 +2,14 @@
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
+import { Explained } from '@secagg/dashboard/parts/explained';
 import { formatDate, formatNumber, formatPercent } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
 import { DAY_MS } from '@secagg/schema/internal';
+
+const SHARE_NOTE = 'Percentages are based on rho because, unlike epsilon, it adds up across rounds.';
 
 export const BudgetPanel = ({ budget, isPlanned }: { budget: Polled<ClusterBudget>; isPlanned: boolean }) => (
   <Panel id="budget" title="Privacy budget">
@@ -50,15 +53,16 @@ function Budget({ budget }: { budget: ClusterBudget }) {
         )}
         <Fact name="Rounds charged">{budget.rounds}</Fact>
         <Fact name="Next round">
-          {next === null
-            ? '–'
-            : `${formatNumber((100 * next) / rho.budget)}% of ${isPerRequest ? "a request's limit" : 'the budget'}`}
+          {next === null ? (
+            '–'
+          ) : (
+            <Explained
+              note={SHARE_NOTE}
+            >{`${formatNumber((100 * next) / rho.budget)}% of ${isPerRequest ? "a request's limit" : 'the budget'}`}</Explained>
+          )}
         </Fact>
       </dl>
-      <p class="note">
-        {renderInlineCode(budget.protected)}
-        {isExact ? '' : ' Percentages are based on rho because, unlike epsilon, it adds up across rounds.'}
-      </p>
+      <p class="note">{renderInlineCode(budget.protected)}</p>
     </>
   );
 }

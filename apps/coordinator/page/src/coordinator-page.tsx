@@ -36,7 +36,7 @@ const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
 const SLOW_POLL_MS = 60_000;
 
-export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
+export function CoordinatorPage({ session, onLogOut, onExpired, onToggleZone }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
   const { data: overview } = overviewPoll;
   const now = useNow(overview?.now);
@@ -86,7 +86,12 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const problems = arrangeProblems(overview ? listDueItems(overview) : []);
   return (
     <Executable.Provider value={overview?.executable}>
-      <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
+      <PageHeader
+        service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'}
+        session={session}
+        onLogOut={onLogOut}
+        onToggleZone={onToggleZone}
+      >
         {clusters.length > 1 ? (
           <label>
             Cluster{' '}

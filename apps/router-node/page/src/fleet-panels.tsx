@@ -74,7 +74,7 @@ const ContributionsPanel = ({
 }) => (
   <Panel id="given" title="Contributions">
     {account ? <p class="fact">This period: {renderInlineCode(account.current.summary)}</p> : null}
-    {account?.carried ? <p class="fact">Carried: {account.carried.summary}</p> : null}
+    {account?.carried ? <p class="fact">Carried: {renderInlineCode(account.carried.summary)}</p> : null}
     {shared_comparisons ? <p class="fact">{shared_comparisons.summary}</p> : null}
     <Contributions rows={listContributionRows({ participations, account })} isReady={notReady.length === 0} />
     <p class="note">

@@ -34,7 +34,7 @@ import './router-page.css';
 
 const STATUS_POLL_MS = 3000;
 
-export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
+export function RouterPage({ session, onLogOut, onExpired, onToggleZone }: PageProps) {
   const statusPoll = usePolled<RouterNodeStatus>('/v1/status', STATUS_POLL_MS);
   const { data: status, problem } = statusPoll;
   const now = useNow(status?.now);
@@ -75,7 +75,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   );
   return (
     <>
-      <PageHeader service={session.id} session={session} onLogOut={onLogOut} />
+      <PageHeader service={session.id} session={session} onLogOut={onLogOut} onToggleZone={onToggleZone} />
       <main id="content">
         {status ? (
           <>

@@ -90,7 +90,7 @@ export function annotateWarning({ condition, source, occurrences }: Warning): Co
 }
 
 const formatOccurrences = ({ count, lastMs }: Occurrences): string =>
-  ` (${count > 1 ? `${count} times, last ` : ''}at ${new Date(lastMs).toISOString().slice(11, 19)} UTC)`;
+  ` (${count > 1 ? `${count} times, last ` : ''}at ${new Date(lastMs).toISOString().slice(0, 16).replace('T', ' ')} UTC)`;
 
 const toLines = (condition: Condition): Condition => ({
   ...condition,

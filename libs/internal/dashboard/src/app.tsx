@@ -6,11 +6,13 @@ import { type ApiResult, type Problem, request } from './api/request';
 import { type PageProps } from './parts/page-header';
 import { Sign } from './parts/panel';
 import { renderInlineCode } from './parts/inline-code';
+import { getTimeZone, toggleTimeZone } from './parts/time-zone';
 import { forgetPendingView, restorePendingView, savePendingView } from './view/pending-view';
 import 'uplot/dist/uPlot.min.css';
 import './style/base.css';
 import './style/parts.css';
 import './style/sections.css';
+import './style/explained.css';
 import './style/models.css';
 import './style/task-plot.css';
 import './style/heat-map.css';
@@ -35,6 +37,7 @@ function App({ Page, loginHelp, linkCommand }: AppProps) {
   const [result, setResult] = useState<ApiResult<Session>>();
   const [isLinkRejected, setIsLinkRejected] = useState(false);
   const [logoutProblem, setLogoutProblem] = useState<Problem>();
+  const [timeZone, setTimeZone] = useState(getTimeZone);
   const loadSession = useCallback(async () => {
     setIsLinkRejected((await followLink()) === false);
     setResult(await request<Session>('/v1/session'));
@@ -82,7 +85,20 @@ function App({ Page, loginHelp, linkCommand }: AppProps) {
       </LoginPage>
     );
   }
-  return <Page session={session} onLogOut={() => void logOut()} onExpired={() => void loadSession()} />;
+  const toggleZone = (): void => {
+    toggleTimeZone();
+    setTimeZone(getTimeZone());
+  };
+  // The key discards the rows and charts, which contain formatted times.
+  return (
+    <Page
+      key={timeZone}
+      session={session}
+      onLogOut={() => void logOut()}
+      onExpired={() => void loadSession()}
+      onToggleZone={toggleZone}
+    />
+  );
 }
 
 const LOGIN_LINK = /^#login=([\w-]+)$/;

@@ -5,7 +5,7 @@ import { type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, encodeObservation, type Regression } from '@secagg/schema/internal';
 import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';
 import { type ColumnName } from './rows';
-import { describeGaps, explainComparison, explainValues } from './table-notes';
+import { describeGaps, explainColumn, explainValues } from './table-notes';
 import { getRowKey, groupByTask, needsGroups } from './task-groups';
 
 const KEYS = ['a', 'b', 'c'].flatMap((model) => ['chat', 'code', 'general'].map((task) => `${model}:${task}`));
@@ -117,12 +117,12 @@ describe('when a slow task opens in every fourth round', () => {
   });
 
   it('explains what the values describe', () => {
-    expect(explainValues(rows, sources.result)).toContain('busy routers and busy hours');
+    expect(explainValues(sources.result)).toContain('busy routers and busy hours');
   });
 
-  it('warns once that the row may have missed an outage', () => {
-    const notes = explainComparison(rows, false) + explainValues(rows, sources.result);
-    expect(notes.match(/missed an outage/g)).toHaveLength(1);
+  it('explains the limit on requests only at their column', () => {
+    expect(explainColumn('total_samples', rows, sources.result)).toContain('limited number of requests');
+    expect(explainColumn('success_rate', rows, sources.result)).not.toContain('limited number of requests');
   });
 });
 

@@ -15,7 +15,7 @@ const FALSE_POSITIVE_RATE = 0.01;
 /** Starts the mark of a value whose lead is shared or uncertain. */
 export const TIE_PREFIX = '≈ ';
 
-export const NOT_RULED_OUT = 'not ruled out';
+const NOT_RULED_OUT = 'not ruled out';
 
 const MARKED_QUANTITIES = QUANTITIES.filter(({ measure }) => measure !== undefined).map(({ name }) => name);
 

@@ -4,6 +4,7 @@ import { type OwnSuccess, type RegressionReport } from '@secagg/schema/internal'
 import { type JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
+import { Explained } from '../parts/explained';
 import { formatCount } from '../parts/format';
 import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
@@ -27,7 +28,17 @@ import {
   type Row,
 } from './rows';
 import { TableControls } from './table-controls';
-import { describeGaps, explainComparison, explainValues, LOWER_NOTE, SLOWER_NOTE } from './table-notes';
+import {
+  COVERAGE_NOTE,
+  DATES_NOTE,
+  describeGaps,
+  explainColumn,
+  explainValues,
+  LOWER_NOTE,
+  OWN_VALUES_NOTE,
+  PROMPTS_NOTE,
+  SLOWER_NOTE,
+} from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
 import { TaskPlots } from './task-plot';
 import { buildValueColumns } from './value-column';
@@ -173,7 +184,7 @@ function Rows({
   // The own success replaces a phone's fixed latency column, so latency is the initial choice.
   const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
-  const comparisonNote = explainComparison(matching, plots.length > 0);
+  const nameNote = ownValues && result?.pooled?.models ? `${OWN_VALUES_NOTE} ${PROMPTS_NOTE}` : PROMPTS_NOTE;
   const titles = Object.fromEntries(columns.map((column) => [column, getTitle(column, columns)]));
   return (
     <>
@@ -210,26 +221,22 @@ function Rows({
           ) : undefined
         }
         columns={[
-          { title: 'Model', kind: 'head', cell: renderName, ...sortBy('name') },
-          ...buildValueColumns(columns, primary).map((column) => ({ ...column, ...sortBy(column.name) })),
+          { title: 'Model', kind: 'head', note: nameNote, cell: renderName, ...sortBy('name') },
+          ...buildValueColumns(columns, primary).map((column) => ({
+            ...column,
+            note: explainColumn(column.name, rows, result),
+            ...sortBy(column.name),
+          })),
         ]}
       />
-      {comparisonNote ? <p class="note">{comparisonNote}</p> : null}
       {matching.length > shown.length ? (
         <p class="note">
           The table shows the first {MAX_MODELS_PER_TASK} models of each task, and any others that are marked or have
           become worse. Use the filter to find the {formatCount(matching.length - shown.length)} that it omits.
         </p>
       ) : null}
-      {ownValues && result?.pooled?.models ? (
-        <p class="note">
-          {lowerModels?.length ? `${LOWER_NOTE} ` : ''}
-          {shown.some(isSlower) ? `${SLOWER_NOTE} ` : ''}Select a model to compare all of your values with the other
-          members'.
-        </p>
-      ) : null}
       {gapNote}
-      <Footnotes>{explainValues(rows, result)}</Footnotes>
+      <Footnotes>{explainValues(result)}</Footnotes>
       {plots.length > 0 ? <TaskPlots plots={plots} isGrouped={isGrouped} /> : null}
     </>
   );
@@ -246,16 +253,28 @@ interface LabelsProps {
 }
 
 /** A finding about a whole model appears on each of its rows, but need not apply to every task. */
-function Labels({ row: { regressions, coverage }, lower, isSlower, isGrouped }: LabelsProps): JSX.Element {
+function Labels({ row: { regressions, coverage, dates }, lower, isSlower, isGrouped }: LabelsProps): JSX.Element {
   const scope = isGrouped ? ' overall' : '';
   return (
     <>
-      {coverage ? <small>{coverage}</small> : null}
+      {coverage ? (
+        <small>
+          <Explained note={dates ? DATES_NOTE : COVERAGE_NOTE}>{coverage}</Explained>
+        </small>
+      ) : null}
       {regressions.length > 0 ? (
         <small class="worse">has become worse{regressions.some(({ task }) => task !== null) ? '' : scope}</small>
       ) : null}
-      {lower ? <small class="worse">{describeClearDifference(lower.measures, 'lower') + scope}</small> : null}
-      {isSlower ? <small class="worse">{describeClearDifference(['latency_p50'], 'higher')}</small> : null}
+      {lower ? (
+        <small class="worse">
+          <Explained note={LOWER_NOTE}>{describeClearDifference(lower.measures, 'lower') + scope}</Explained>
+        </small>
+      ) : null}
+      {isSlower ? (
+        <small class="worse">
+          <Explained note={SLOWER_NOTE}>{describeClearDifference(['latency_p50'], 'higher')}</Explained>
+        </small>
+      ) : null}
       {lower || isSlower ? <small>in the last four rounds</small> : null}
     </>
   );

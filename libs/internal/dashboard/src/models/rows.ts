@@ -30,7 +30,7 @@ interface Definition {
   readonly isLowerBetter?: boolean;
   /** The column's name in the regression report. */
   readonly measure?: Series['measure'];
-  /** Explains the column below the fleet's table. */
+  /** Explains the column in the fleet's table. */
   readonly note?: string;
 }
 

@@ -11,13 +11,26 @@ import {
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { type FleetRow } from './fleet-rows';
-import { NOT_RULED_OUT } from './leaders';
-import { COLUMNS, explainLimits, hasMark, listColumns } from './rows';
+import { type ColumnName, COLUMNS, explainLimits, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
 export const LOWER_NOTE =
   '"Clearly lower" compares you with the other members in the last four rounds, over all of your tasks for that model, so it can differ from a row in the selected period.';
+
+export const PROMPTS_NOTE =
+  'Members send different prompts to different models, so the order can differ on your own prompts.';
+
+export const MARK_NOTE = `Marks show the highest or lowest value in a task, and ≈ means that the lead is shared or uncertain. ${PROMPTS_NOTE}`;
+
+export const UNCERTAIN_NOTE = 'This value is behind, but too uncertain to exclude from the lead.';
+
+export const DATES_NOTE =
+  'A value with dates needed several rounds, or is the latest one before this period. It can miss a recent change.';
+
+export const COVERAGE_NOTE = 'A row that lacks rounds may have missed an outage, or may cover only peak hours.';
+
+export const OWN_VALUES_NOTE = "Select a model to compare all of your values with the other members'.";
 
 export const SLOWER_NOTE =
   'Your higher latency refers to the last four rounds. Its cause can be a slower host, or longer answers.';
@@ -55,43 +68,40 @@ function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSi
   }).length;
 }
 
-/** Explains how far the rows can be compared. The text is empty if they have no marks, missing rounds or plot. */
-export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): string =>
-  [
-    rows.some(hasMark) &&
-      'Marks show the highest or lowest value in a task, and ≈ means that the lead is shared or uncertain.',
-    rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.note)) &&
-      `A value that is "${NOT_RULED_OUT}" is behind, but too uncertain to exclude from the lead.`,
-    rows.some(({ dates, cells }) => dates ?? cells.quality_score?.dates) &&
-      'A value with dates needed several rounds, or is the latest one before this period. It can miss a recent change.',
-    rows.some(({ coverage, dates }) => coverage && !dates) &&
-      'A row that lacks rounds may have missed an outage, or may cover only peak hours.',
-    (rows.some(hasMark) || hasPlot) &&
-      'Members send different prompts to different models, so the order can differ on your own prompts.',
+/** Explains one column. The text is empty if the title is sufficient. */
+export function explainColumn(
+  column: ColumnName,
+  rows: readonly FleetRow[],
+  result: PublishedSignal | undefined,
+): string {
+  const isMean = column === 'avg_latency';
+  const isCapped = isMean && listColumns(rows).includes('latency_p50');
+  const cells = rows.map((row) => row.cells[column]);
+  return [
+    column === 'total_samples' &&
+      'Each router counts a limited number of requests, so counts can be lower than the traffic.',
+    isMean ? result?.latency_of === 'successes' && 'Latency covers only successful requests.' : COLUMNS[column].note,
+    (isMean || column === 'cost_efficiency') && LOWER_BOUND_NOTE,
+    explainLimits(cells, isCapped),
+    isCapped && 'This column has no marks if the task has medians.',
   ]
     .filter(Boolean)
     .join(' ');
+}
 
-export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
-  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests.' : '';
+/** Explains what all columns have in common. */
+export function explainValues(result: PublishedSignal | undefined): string {
   return [
     'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
-    'Each router counts a limited number of requests, so counts can be lower than the traffic.',
     WEIGHT_NOTE,
     result?.pooled?.pairs &&
-      'A column has marks only if some model of the task is clearly behind, and the leading value has enough data. The mean latency has no marks if the task has medians.',
+      'A column has marks only if some model of the task is clearly behind, and the leading value has enough data.',
     Object.values(result?.pooled?.pairs ?? {}).some((pair) => pair.single_rounds) &&
       'Every round adds noise, so a period can withhold a value that one of its rounds has.',
     result &&
       !result.pooled?.pairs &&
       `Values without a number of rounds are from round ${result.signal.aggregation_round}.`,
     result?.robust && 'Intervals include the variation between groups.',
-    ...listColumns(rows).map((column) => (column === 'avg_latency' ? scope : COLUMNS[column].note)),
-    rows.some(({ cells }) => cells.avg_latency ?? cells.cost_efficiency) && LOWER_BOUND_NOTE,
-    explainLimits(
-      rows.flatMap(({ cells }) => Object.values(cells)),
-      rows.some(({ cells }) => cells.avg_latency && cells.latency_p50),
-    ),
   ]
     .filter(Boolean)
     .join(' ');

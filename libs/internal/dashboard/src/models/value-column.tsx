@@ -1,8 +1,10 @@
 /** Renders the values in the tables of models. */
 import { type ComponentChildren } from 'preact';
+import { Explained } from '../parts/explained';
 import { type Column } from '../parts/table';
 import { TIE_PREFIX } from './leaders';
 import { type Cell, type ColumnName, getTitle, listPhoneColumns, type Row } from './rows';
+import { DATES_NOTE, MARK_NOTE, UNCERTAIN_NOTE } from './table-notes';
 
 export function renderCell(cell: Cell | undefined): ComponentChildren {
   if (!cell) return '–';
@@ -12,21 +14,32 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
       {/^[a-z]/.test(value) ? <span class="phrase">{value}</span> : value}
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
       {cell.plainMean ? <small class="hint"> {cell.plainMean}</small> : null}
-      {cell.dates ? <small class="hint"> {cell.dates}</small> : null}
+      {cell.dates ? (
+        <small class="hint">
+          {' '}
+          <Explained note={DATES_NOTE}>{cell.dates}</Explained>
+        </small>
+      ) : null}
     </>
   );
   if (cell.note)
     return (
       <>
         {content}
-        <small class="hint"> {cell.note}</small>
+        <small class="hint">
+          {' '}
+          <Explained note={UNCERTAIN_NOTE}>{cell.note}</Explained>
+        </small>
       </>
     );
   if (!cell.mark) return content;
   return (
     <span class={cell.mark.startsWith(TIE_PREFIX) ? 'leading tied' : 'leading'}>
       {content}
-      <small class="mark"> {cell.mark}</small>
+      <small class="mark">
+        {' '}
+        <Explained note={MARK_NOTE}>{cell.mark}</Explained>
+      </small>
     </span>
   );
 }

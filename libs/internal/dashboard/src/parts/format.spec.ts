@@ -1,4 +1,4 @@
-import { formatDate, formatEstimate } from './format';
+import { formatDate, formatEstimate, formatMinute } from './format';
 
 it('shows two standard errors and rounds to their precision', () => {
   expect(formatEstimate({ value: 0.7424, error: 0.0241 }, 0.5)).toBe('0.74 ± 0.05');
@@ -30,4 +30,12 @@ it.each([
   [0.9, 0.02, '0.90 ± 0.04'],
 ])('shows a rate of %d with an error of %d as "%s"', (value, error, text) =>
   expect(formatEstimate({ value, error }, 0.5, 1)).toBe(text),
+);
+
+it.each([
+  ['UTC', '2031-01-15 23:30 UTC'],
+  ['Europe/Berlin', '2031-01-16 00:30 CET'],
+  ['Asia/Kolkata', '2031-01-16 05:00 GMT+5:30'],
+])('formats a minute in the zone %s', (zone, text) =>
+  expect(formatMinute(Date.UTC(2031, 0, 15, 23, 30), zone)).toBe(text),
 );

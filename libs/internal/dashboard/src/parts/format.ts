@@ -1,5 +1,6 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
 import { formatDuration, formatPlainMean, formatRange, LIMITED_SUFFIX } from '@secagg/schema/internal';
+import { getTimeZone } from './time-zone';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -90,14 +91,32 @@ export function formatRelativeTime(at: string, nowMs: number): string {
 
 const dateFormat = { day: 'numeric', month: 'short', year: 'numeric' } as const;
 const shortDateFormat = { day: 'numeric', month: 'short' } as const;
-const timeFormat = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
-/** Formats a timestamp as a local date. A plain date, such as 2031-01-15, is not converted to the local time zone. */
+const timeFormat = { hour: '2-digit', minute: '2-digit', second: '2-digit' } as const;
+/** Formats a timestamp as a date in the chosen zone. A plain date, such as 2031-01-15, is not converted. */
 export const formatDate = (at: string | number, length?: 'short'): string => {
-  const zone = typeof at === 'string' && at.length === 10 ? { timeZone: 'UTC' } : {};
+  const timeZone = typeof at === 'string' && at.length === 10 ? 'UTC' : getTimeZone();
   const format = length === 'short' ? shortDateFormat : dateFormat;
-  return new Date(at).toLocaleDateString('en-GB', { ...format, ...zone }).replaceAll(' ', '\u00a0');
+  return new Date(at).toLocaleDateString('en-GB', { ...format, timeZone }).replaceAll(' ', '\u00a0');
 };
-export const formatTime = (at: string | number): string => timeFormat.format(new Date(at));
+export const formatTime = (at: string | number): string =>
+  new Date(at).toLocaleTimeString('en-GB', { ...timeFormat, timeZone: getTimeZone() });
 export const formatHour = (at: string | number): string => formatTime(at).slice(0, 5);
+
+/** Formats a time as the services do, but in the chosen zone: `2031-01-15 19:00 CET`. */
+export function formatMinute(ms: number, timeZone: string | undefined = getTimeZone()): string {
+  const options = {
+    year: 'numeric',
+    month: '2-digit',
+    day: '2-digit',
+    ...timeFormat,
+    timeZoneName: 'short',
+    timeZone,
+  } as const;
+  const parts = new Intl.DateTimeFormat('en-GB', options).formatToParts(ms);
+  const { year, month, day, hour, minute, timeZoneName } = Object.fromEntries(
+    parts.map(({ type, value }) => [type, value]),
+  );
+  return `${year}-${month}-${day} ${hour}:${minute} ${timeZoneName}`;
+}
 
 export const truncateId = (id: string): string => (id.length > 16 ? `${id.slice(0, 10)}…` : id);

@@ -1,10 +1,12 @@
 import { type Session } from '@secagg/http';
 import { type ComponentChildren } from 'preact';
+import { getTimeZone } from './time-zone';
 
 export interface PageProps {
   readonly session: Session;
   readonly onLogOut: () => void;
   readonly onExpired: () => void;
+  readonly onToggleZone: () => void;
 }
 
 interface Props extends Omit<PageProps, 'onExpired'> {
@@ -13,7 +15,10 @@ interface Props extends Omit<PageProps, 'onExpired'> {
   readonly children?: ComponentChildren;
 }
 
-export const PageHeader = ({ service, session, onLogOut, children }: Props) => (
+/** Such a reader has no other zone to choose. */
+const IS_READER_IN_UTC = new Intl.DateTimeFormat().resolvedOptions().timeZone === 'UTC';
+
+export const PageHeader = ({ service, session, onLogOut, onToggleZone, children }: Props) => (
   <header class="page-header">
     <a class="skip" href="#content">
       Skip to content
@@ -23,6 +28,11 @@ export const PageHeader = ({ service, session, onLogOut, children }: Props) => (
     </h1>
     {children}
     <a href="api.html">API</a>
+    {IS_READER_IN_UTC ? null : (
+      <button type="button" class="quiet" onClick={onToggleZone}>
+        {getTimeZone() ? 'Show local time' : 'Show UTC'}
+      </button>
+    )}
     {session.login ? (
       <div class="who">
         <span>

@@ -22,7 +22,7 @@ export function RemainingBudget({ ledger, spentRho, budgetRho }: Props): JSX.Ele
   const percent = budgetRho > 0 ? (100 * spentRho) / budgetRho : 100;
   return (
     <>
-      <strong>{percent.toFixed(1)}%</strong> of the budget is used, measured in rho.
+      <strong>{percent.toFixed(1)}%</strong> of the budget is used.
     </>
   );
 }

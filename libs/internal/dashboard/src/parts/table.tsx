@@ -1,10 +1,13 @@
 /** A responsive table. On small screens, it can be shown as a list of labelled values. */
 import { type ComponentChildren, Fragment } from 'preact';
+import { Explained } from './explained';
 
 export interface Column<Row> {
   readonly title: string;
   /** `head` is the row header, and `lead` is the most important value. Phones hide `secondary` columns. */
   readonly kind?: 'head' | 'lead' | 'number' | 'number secondary';
+  /** Explains the column on request. */
+  readonly note?: string | undefined;
   /** Makes the title a button that sorts the table. */
   readonly onSort?: () => void;
   /** Present if the table is sorted by this column. */
@@ -40,7 +43,7 @@ export function Table<Row>({
       <table class={isList ? 'list' : undefined}>
         <thead>
           <tr>
-            {columns.map(({ title, kind, onSort, order }) => (
+            {columns.map(({ title, kind, note, onSort, order }) => (
               <th key={title} scope="col" class={kind} aria-sort={order}>
                 {onSort ? (
                   <button type="button" onClick={onSort}>
@@ -49,6 +52,7 @@ export function Table<Row>({
                 ) : (
                   title
                 )}
+                {note ? <Explained note={note} /> : null}
               </th>
             ))}
           </tr>
