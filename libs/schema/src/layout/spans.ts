@@ -40,10 +40,7 @@ export interface RoundSpans {
   readonly carriedRounds?: readonly CarriedRound[] | undefined;
 }
 
-export interface CarriedRound {
-  readonly round: number;
-  readonly startMs: number;
-}
+type CarriedRound = Readonly<Record<'round' | 'startMs', number>>;
 
 export function readRoundSpans(config: SpannedRound & Pick<RoundConfig, 'start_ms' | 'round_time_ms'>): RoundSpans {
   const { start_ms: startMs, round_time_ms: endMs } = config;
