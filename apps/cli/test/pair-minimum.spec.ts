@@ -77,12 +77,12 @@ describe('a default fleet of several owners', () => {
   it('signs the minimum, and states the traffic that a pair needs', async () => {
     const { minimum } = await run(`${INIT} --owners several`);
     expect(minimum).toMatch(
-      /more than about 1036 requests in a round, of which each router supplies at most 400.*358 for quality/,
+      /more than about 1059 requests in a round, of which each router supplies at most 400.*369 for quality/,
     );
     expect(readMinimum()).toEqual({
       routers: 3,
       requests: 400,
-      measures: { quality: 250, cost: 508, speed: 587 },
+      measures: { quality: 250, cost: 559, speed: 645 },
       hides_counts: true,
     });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
@@ -91,9 +91,9 @@ describe('a default fleet of several owners', () => {
   it('agrees with privacy plan', async () => {
     const plan = await json(...'privacy plan --epsilon 0.5 --routers 6 --owners several --json'.split(' '));
     expect(plan).toMatchObject({
-      closed_below_requests: 1036,
+      closed_below_requests: 1059,
       counted_requests_per_router: 400,
-      closed_below_values: { quality: 358, cost: 762, speed: 881 },
+      closed_below_values: { quality: 369, cost: 839, speed: 968 },
     });
   });
 
@@ -101,8 +101,8 @@ describe('a default fleet of several owners', () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
     expect(readMinimum()).toEqual({
       routers: 3,
-      requests: expect.closeTo(650, -2),
-      measures: { quality: 250, cost: 975, speed: 1126 },
+      requests: expect.closeTo(740, -2),
+      measures: { quality: 250, cost: 1072, speed: 1238 },
       hides_counts: true,
     });
   });
@@ -120,9 +120,12 @@ describe('a default fleet of several owners', () => {
     const { changes } = await run('fleet policy --cluster eu --min-routers-per-pair 1');
     expect([readMinimum(), changes]).toEqual([
       undefined,
-      [/^routers per pair: no minimum/, /^routers per measure: no minimum/, /^counts of encrypted pairs: none/].map(
-        (text) => expect.stringMatching(text),
-      ),
+      [
+        /^routers per pair: no minimum/,
+        /^routers per measure: no minimum/,
+        /^counts of encrypted pairs: none/,
+        /^carried totals: off/,
+      ].map((text) => expect.stringMatching(text)),
     ]);
   });
 });

@@ -97,8 +97,10 @@ describe('a fleet with quotas', () => {
     expect(fleet.readQuota()).toBeUndefined();
   });
 
-  it('requires a cluster for the option', async () => {
-    expect(await (await createFleet()).readError('fleet policy --quotas off')).toContain('require --cluster');
+  it('applies the option to the only cluster', async () => {
+    const fleet = await createFleet();
+    await fleet.run(`fleet policy ${WITHOUT_QUOTAS}`);
+    expect(fleet.readQuota()).toBeUndefined();
   });
 });
 
@@ -119,7 +121,7 @@ describe('a fleet without quotas', () => {
   it('gets the cap on presence of a new fleet with quotas', async () => {
     const fleet = await create(`${OPTIONS} ${WITHOUT_QUOTAS}`);
     const before = fleet.readPairs();
-    await fleet.run(`${POLICY} --quotas on --max-scores-per-pair 250`);
+    await fleet.run(`${POLICY} --quotas on --max-scores-per-pair 250 --carry on`);
     expect(fleet.readPairs()).toEqual((await create(OPTIONS)).readPairs());
     expect(fleet.readPairs()?.minimum).not.toEqual(before?.minimum);
   });

@@ -79,12 +79,6 @@ describe('a fleet with the limit', () => {
     expect(String(warnings)).toContain("each member's weight in quality");
     expect(String(warnings)).not.toMatch(/discards|omits|0\.18\.0/);
   });
-
-  it('needs a cluster to remove it', async () => {
-    expect(await (await createFleet()).readError('fleet policy --max-scores-per-pair off')).toContain(
-      'require --cluster',
-    );
-  });
 });
 
 describe('a fleet without the limit', () => {

@@ -1,6 +1,7 @@
 /** The `fleet policy` command. */
+import { OPTION_TERMS } from '@secagg/protocol/internal';
 import { command } from './command';
-import { clusterName } from '../fleet-directory/fleet-lookup';
+import { clusterName, findOnlyCluster } from '../fleet-directory/fleet-lookup';
 import { addWarnings, UsageError } from '../base/output';
 import { addPolicyOptions, addTermOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy-change/change-policy';
@@ -16,7 +17,7 @@ export const fleetPolicyCommand = () =>
         'sign the next version of the policy; settings that you omit stay unchanged',
         FLEET_FORMS['fleet policy'],
       ),
-      'the cluster whose terms you change; a new id adds a cluster',
+      'the cluster whose terms you change (default: the only one); a new id adds a cluster',
     )
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
@@ -25,8 +26,10 @@ export const fleetPolicyCommand = () =>
         ? { heading: 'Terms of the fleet:' }
         : { heading: 'Terms of one --cluster:', label: 'new cluster:' },
   ).action(async (given, _output, { fleet }) => {
+    const hasClusterTerm = OPTION_TERMS.some(([name, { scope }]) => scope !== 'fleet' && given[name] !== undefined);
+    const cluster = given.cluster ?? (hasClusterTerm && !given.new ? findOnlyCluster(fleet.findRecord()) : undefined);
     // The coordinator's advice identifies a cluster by its hash.
-    const options = { ...given, cluster: given.cluster && clusterName(given.cluster, fleet) };
+    const options = { ...given, cluster: cluster && clusterName(cluster, fleet) };
     const addsCluster = options.cluster !== undefined && !Object.hasOwn(fleet.record().clusters, options.cluster);
     if (options.models && !addsCluster)
       throw new UsageError('--models requires a new --cluster; use secagg cluster add-model for an existing one');

@@ -166,6 +166,11 @@ const planOptions = () =>
       oneOf('on', 'off'),
     )
     .option(
+      '--carry <state>',
+      'whether the fleet carries totals, which adds noise: on or off (default: as in `fleet init`)',
+      oneOf('on', 'off'),
+    )
+    .option(
       '--scores <n>',
       'scored requests per model–task pair in a round (default: all requests); several owners have a limit per router',
       positiveCount,

@@ -60,19 +60,20 @@ interface PlanOptions {
   readonly measures?: readonly string[];
   readonly minRoutersPerPair?: number;
   readonly quotas?: 'on' | 'off';
+  readonly carry?: 'on' | 'off';
   readonly scores?: number;
 }
 
 /** Plans the cluster that `fleet init` would sign. The names and limits of its pairs do not affect the noise. */
 function planCluster(options: PlanOptions): { routers: number; cluster: ClusterPolicy; layout: SignedLayout } {
   const { owners = DEFAULT_OWNERS, threshold, minParticipants, separateCommittee, assumedColluders } = options;
-  const { input, measures, quotas } = options;
+  const { input, measures, quotas, carry } = options;
   const { size: seats } = recommendCommittee({ nodes: Infinity, threshold });
   const { routers = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0, separateCommittee ? 0 : seats) } = options;
   const allowsMinimum =
     routers >= recommendRoutersPerPair(recommendCommittee({ owners, nodes: routers, threshold }).threshold);
   const choices: PolicyChoices = {
-    ...{ owners, threshold, assumedColluders, input, measures, quotas },
+    ...{ owners, threshold, assumedColluders, input, measures, quotas, carry },
     models: ['model'],
     requestsPerPair: MAX_REQUESTS_PER_PAIR,
     members: separateCommittee ? ['not-a-candidate'] : undefined,
