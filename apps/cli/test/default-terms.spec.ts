@@ -68,14 +68,14 @@ describe('a new fleet of reward signals', () => {
     expect(await fleet.run('fleet policy --cluster default --tasks chat')).toMatchObject(SUCCESS);
   });
 
-  it('has the same terms as a trial, apart from periods', async () => {
+  it('has the same terms as a trial, apart from periods and carried totals', async () => {
     const describeTerms = async (command: string) => {
       const { pairs, minimum, measures, readers, colluders, routers } = JSON.parse(
         (await prepare().run(`${command} --models m,n --tasks chat --dry-run --json`)).out,
       );
       return { pairs, minimum, measures, readers, colluders, routers };
     };
-    const production = await describeTerms(`fleet init acme ${SIX_NODES}`);
+    const production = await describeTerms(`fleet init acme ${SIX_NODES} --carry off`);
     expect(production.minimum).toContain('1036 requests');
     expect(await describeTerms('fleet up trial --local')).toEqual(production);
   });

@@ -110,6 +110,7 @@ describe('help', () => {
     expect(next).toContain('committee members (new cluster: 1, or 0 with fewer than five nodes)');
     // Only options that are not inherited from the previous policy have defaults.
     expect([...next.matchAll(/\(default: ([^)]*)\)/g)].map(([, value]) => value)).toEqual([
+      'the only one',
       '1e-6',
       '"fleet", env: SECAGG_FLEET_DIR',
       '365',
