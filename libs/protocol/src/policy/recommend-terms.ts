@@ -32,6 +32,8 @@ export interface RecommendedTerms extends RecommendedQuorum {
   readonly pairs: Omit<LayoutDraft['pairs'], 'models' | 'tasks' | 'minimum' | 'carry'>;
   /** The minimum of routers per pair, or undefined if the fleet needs none or cannot have one. */
   readonly routersPerPair: number | undefined;
+  /** Whether a fleet with that minimum carries totals. */
+  readonly carries: boolean;
   readonly epsilon: number;
   /** The fields of the fleet's policy that signed pairs, the measures and private results need. */
   readonly policy: { protocol_versions: number[]; readers: 'members' };
@@ -48,7 +50,7 @@ export function recommendTerms(choices: TermChoices): RecommendedTerms {
     models: numberRouters(choices.pairs ?? 1),
   };
   const [{ policy, layout, chosen }] = draftPolicy(undefined, UNNAMED_CLUSTER, options, { nowMs: 0, nodes });
-  const { models: _models, minimum, carry: _carry, ...pairs } = layout.pairs;
+  const { models: _models, minimum, carry, ...pairs } = layout.pairs;
   const speedVersions = layout.measures.includes('speed') ? [LAYOUT_V2_ROUND_VERSION] : [];
   return {
     committee: { size: policy.committee.size, threshold: policy.committee.threshold },
@@ -56,6 +58,7 @@ export function recommendTerms(choices: TermChoices): RecommendedTerms {
     measures: layout.measures,
     pairs,
     routersPerPair: minimum && pairs.proofs && nodes >= minimum.routers ? minimum.routers : undefined,
+    carries: carry === true,
     epsilon: chosen.epsilon as number,
     policy: { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...speedVersions], readers: 'members' },
   };

@@ -5,8 +5,10 @@ import { type PricedObservation, readObservations, readPricedObservations } from
 import { publish } from '../publish';
 import { generateTraffic } from './heavy-tails';
 import { formatNewFleet, measureNewFleet } from './new-fleet';
-import { formatUnevenFleet, measureUnevenFleet } from './uneven-fleet';
-import { generateTrafficSource, readTrafficSource } from './uneven-traffic';
+import { formatUnevenFleet, measureUnevenFleet, type StudyOptions } from './uneven-fleet';
+import { generateTrafficSource, readTrafficSource, type TrafficSource } from './uneven-traffic';
+import { formatWeeks, measureWeeks } from './weeks';
+import { drawFleets, readFleets } from './weeks-traffic';
 import { tables } from './tables';
 import { type AccuracyOptions } from './options';
 import { MAX_REQUESTS } from './fleet';
@@ -16,7 +18,8 @@ import { RULES } from './routing';
 import { drawPanels, type Panel, type Series } from '../plot';
 
 export function runAccuracy(options: AccuracyOptions): Promise<0 | 2> {
-  const { input, sweep, routers } = options;
+  const { input, sweep, routers, periodDays } = options;
+  if (periodDays !== undefined) return publish('accuracy', options, () => studyWeeks(options, periodDays), formatWeeks);
   if (options.uneven) return publish('accuracy', options, () => studyUnevenFleet(options), formatUnevenFleet);
   return sweep && input !== undefined
     ? publish(
@@ -29,25 +32,35 @@ export function runAccuracy(options: AccuracyOptions): Promise<0 | 2> {
     : publish('accuracy', options, () => studyNewFleet(options), formatNewFleet);
 }
 
-async function studyUnevenFleet({
-  recorded,
+const applyDefaults = ({
   owners,
   traffic = 1,
   scored = 0.02,
   scoresPerPair = SCORES_PER_PAIR,
   seed = randomUUID(),
   ...options
-}: AccuracyOptions): Promise<ReturnType<typeof measureUnevenFleet>> {
-  const source =
-    recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : await readTrafficSource(recorded);
-  return measureUnevenFleet(source, {
-    ...options,
-    owners: owners === 'one' ? owners : 'several',
-    traffic,
-    scored,
-    scoresPerPair,
-    seed,
-  });
+}: AccuracyOptions): AccuracyOptions & StudyOptions => ({
+  ...options,
+  owners: owners === 'one' ? owners : 'several',
+  traffic,
+  scored,
+  scoresPerPair,
+  seed,
+});
+
+const loadSource = async ({ recorded, seed }: AccuracyOptions & StudyOptions): Promise<TrafficSource> =>
+  recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : readTrafficSource(recorded);
+
+async function studyUnevenFleet(given: AccuracyOptions): Promise<ReturnType<typeof measureUnevenFleet>> {
+  const options = applyDefaults(given);
+  return measureUnevenFleet(await loadSource(options), options);
+}
+
+async function studyWeeks(given: AccuracyOptions, periodDays: number): Promise<ReturnType<typeof measureWeeks>> {
+  const options = applyDefaults(given);
+  const { logs } = options;
+  const fleets = logs === undefined ? drawFleets(await loadSource(options), options) : await readFleets(logs, options);
+  return measureWeeks(fleets, { ...options, periodDays });
 }
 
 async function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {

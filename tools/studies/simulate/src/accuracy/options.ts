@@ -34,6 +34,12 @@ export function parseAccuracyOptions(args: readonly string[]) {
       wholeNumber(0, 1_000_000),
     )
     .option(
+      '--period-days <n>',
+      'with --uneven, run twelve weeks of rounds with this period, without and with carried totals',
+      wholeNumber(1, 6),
+    )
+    .option('--logs <dir>', "with --period-days, read each router's volumes from one CSV file of its calls")
+    .option(
       '--sweep',
       'run the rows of --input through rounds with the input signals at five epsilons; ' +
         'implied by --markdown and --svg',
@@ -55,6 +61,9 @@ export function parseAccuracyOptions(args: readonly string[]) {
     ['recorded', 'owners', 'traffic', 'scored', 'scoredUpTo', 'scoresPerPair', 'maxScoresPerPair'].some(isGiven)
   )
     command.error('error: --recorded, --owners, --traffic and the options for scores require --uneven');
+  if (isGiven('periodDays') && !options.uneven) command.error('error: --period-days requires --uneven');
+  if (isGiven('logs') && (!isGiven('periodDays') || ['recorded', 'routers'].some(isGiven)))
+    command.error('error: --logs requires --period-days, and does not accept --recorded or --routers');
   if (options.scoredUpTo !== undefined && options.scored === 0)
     command.error('error: --scored-up-to requires a --scored above 0');
   if (options.uneven && (sweep || ['input', 'requests'].some(isGiven)))

@@ -41,18 +41,24 @@ export interface RecommendedRound {
 /** Returns undefined for a withheld value. */
 export type Display = (quantity: DisplayedQuantity) => DisplayedValue | undefined;
 
-/** @param maxScores replaces the recommended limit on scores */
+/** Replaces recommended terms. */
+interface TermChanges {
+  readonly maxScores?: number | undefined;
+  readonly carry?: boolean;
+}
+
 export function planRound(
   models: readonly string[],
   owners: Owners,
   routers: number,
   noise: RandomBytes,
-  maxScores?: number,
+  { maxScores, carry = true }: TermChanges = {},
 ): RecommendedRound {
   const {
     measures,
     pairs: limits,
     routersPerPair,
+    carries,
     committee,
     minParticipants,
     colluders,
@@ -61,7 +67,9 @@ export function planRound(
   const base = createSignedLayout({ measures, pairs: { models, ...limits, ...(maxScores && { maxScores }) } });
   const rho = epsilonToRho(epsilon, 1 / DELTA_INVERSE);
   const choices = { nodes: routers, threshold: committee.threshold, minParticipants, colluders, rho };
-  const signed = (routersPerPair ? addRecommendedMinimum(base, choices)?.layout : undefined) ?? base;
+  // Carrying adds noise, on which the minimum depends.
+  const carrying = carries && carry ? { ...base, pairs: { ...(base.pairs as SignedPairs), carry } } : base;
+  const signed = (routersPerPair ? addRecommendedMinimum(carrying, choices)?.layout : undefined) ?? base;
   const pairs = signed.pairs as SignedPairs;
   const keys = listSignedKeys(pairs);
   const layout = {
@@ -85,7 +93,7 @@ export function sumPair({ layout, noise }: RecommendedRound, rows: Rows, counts:
   return sums;
 }
 
-const toModel = ({ layout, routers, shareVariance }: RecommendedRound): ModelledRound => ({
+export const toModel = ({ layout, routers, shareVariance }: RecommendedRound): ModelledRound => ({
   layout,
   routers,
   privacy: {
@@ -103,12 +111,13 @@ function drawRound(round: RecommendedRound, exact: Float64Array, forged?: readon
   );
 }
 
-function display(round: RecommendedRound, drawn: readonly PoolableRound[]): Display {
+/** Returns what these rounds together display for each pair, in the order of the layout's keys. */
+export function displayPairs(round: RecommendedRound, drawn: readonly PoolableRound[]): Display[] {
   const result = serveRounds(toModel(round), drawn);
-  return (quantity) => {
-    const shown = readDisplayedValue(result, round.layout.keys[0], quantity);
+  return round.layout.keys.map((key) => (quantity) => {
+    const shown = readDisplayedValue(result, key, quantity);
     return shown?.isWithheld ? undefined : shown;
-  };
+  });
 }
 
 /**
@@ -116,11 +125,11 @@ function display(round: RecommendedRound, drawn: readonly PoolableRound[]): Disp
  * @param forged the contribution of one of the routers, which then adds no noise
  */
 export const publishPair = (round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): Display =>
-  display(round, [drawRound(round, exact, forged)]);
+  displayPairs(round, [drawRound(round, exact, forged)])[0];
 
 /** Like {@link publishPair}, but pools several rounds that differ only in their noise. */
 export const publishRounds = (round: RecommendedRound, exact: Float64Array, count: number): Display =>
-  display(
+  displayPairs(
     round,
     Array.from({ length: count }, () => drawRound(round, exact)),
-  );
+  )[0];

@@ -28,7 +28,7 @@ const WEEK_ROUNDS = 7;
 /** A mean latency claims to count each latency as at most this many medians. */
 const MAX_MEDIANS = 8;
 
-interface StudyOptions extends ScoreOptions {
+export interface StudyOptions extends ScoreOptions {
   readonly routers: number;
   readonly owners: Owners;
   /** Multiplies every router's volume. */
@@ -280,7 +280,7 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const loneNoise = unsafeSeededRandom(`${seed}/lone`);
   const noise = unsafeSeededRandom(seed);
   const furtherNoise = unsafeSeededRandom(`${seed}/further`);
-  const planned = planRound(MODELS, owners, routers, noise, options.maxScoresPerPair);
+  const planned = planRound(MODELS, owners, routers, noise, { maxScores: options.maxScoresPerPair });
   const { layout, shareVariance } = planned;
   const { vectors, costs, allowanceRequests } = buildAttacks(layout, shareVariance);
   const select = createSelector(planned, random);

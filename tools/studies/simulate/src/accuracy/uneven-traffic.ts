@@ -63,9 +63,15 @@ export interface PairRequests {
   readonly uncounted: number;
 }
 
+/** Divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each. */
+export function divideVolume(volume: number, pairs: number, normal: () => number): number[] {
+  const weights = Array.from({ length: pairs }, (_, pair) => Math.exp(MIX_SPREAD * normal()) / (pair + 1));
+  return weights.map((weight) => (volume * weight) / sum(weights));
+}
+
 /**
- * Returns a function that divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each,
- * and returns the numbers of requests that the node selects. Selection reads no values, so those are drawn afterwards.
+ * Returns a function that divides a router's volume among the pairs, and returns the numbers of requests that the node
+ * selects. Selection reads no values, so those are drawn afterwards.
  */
 export function createSelector(
   { layout, quota }: RecommendedRound,
@@ -78,8 +84,7 @@ export function createSelector(
     Array.from({ length: getPairLimit(layout, key) + 1 }, (_, id) => ({ id, key, pair, draw: id })),
   );
   return (volume) => {
-    const weights = layout.keys.map((_, pair) => Math.exp(MIX_SPREAD * normal()) / (pair + 1));
-    const reported = weights.map((weight) => drawCount((volume * weight) / sum(weights), random));
+    const reported = divideVolume(volume, layout.keys.length, normal).map((mean) => drawCount(mean, random));
     const retained = quota ? reported.map((count) => Math.min(count, quota.quota)) : shareRows(reported, RETAINED_ROWS);
     const offered = candidates.map((rows, k) => rows.slice(0, retained[k]));
     const rows = new Array<DrawnRow & { pair: number }>().concat(...offered);
