@@ -76,6 +76,8 @@ export class Fleet {
   program: Program | undefined;
   /** Receives each line that a service's process prints. */
   onLine: ((party: string, line: string) => void) | undefined;
+  /** Changes the command of a service's process. */
+  wrap: ((command: readonly string[]) => readonly string[]) | undefined;
   /** A login token. If this is set, `client` sends it instead of signing its reads. */
   token = '';
   /** The party that starts rounds. */
@@ -406,6 +408,7 @@ export class Fleet {
     const NODE_OPTIONS = `${clock.NODE_OPTIONS} ${settings.NODE_OPTIONS ?? ''}`;
     const environment = { ...clock, ...settings, NODE_OPTIONS, ...(file && { SECAGG_CONFIG: file }) };
     const onLine = (line: string): void => this.onLine?.(name, line);
-    return this.services.spawn({ name, script: await program(app), cwd: this.root, environment, onLine });
+    const { root: cwd, wrap } = this;
+    return this.services.spawn({ name, script: await program(app), cwd, environment, onLine, wrap });
   }
 }

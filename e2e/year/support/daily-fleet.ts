@@ -44,7 +44,8 @@ export class DailyFleet {
   readonly days: Day[] = [];
   private endMs = 0;
 
-  constructor(ids: readonly string[]) {
+  /** @param dayMs the length of each round's period */
+  constructor(ids: readonly string[], private readonly dayMs = DAY_MS) {
     this.fleet = new Fleet(ids);
   }
 
@@ -52,7 +53,7 @@ export class DailyFleet {
   async start(options: string, carryingDay: number): Promise<void> {
     const { fleet } = this;
     const weekMs = WEEK_MS * (Math.floor(fleet.clock.nowMs / WEEK_MS) + 3);
-    this.endMs = weekMs + DAY_MS / 2 - (carryingDay + 1) * DAY_MS;
+    this.endMs = weekMs + DAY_MS / 2 - (carryingDay + 1) * this.dayMs;
     fleet.clock.advanceTo(this.endMs);
     await fleet.start({ policy: `--nodes ${fleet.ids.join()}`, options });
   }
@@ -64,7 +65,7 @@ export class DailyFleet {
       for (let at = 0; at < traffic[id].length; at += BATCH)
         await client.postObservations(traffic[id].slice(at, at + BATCH));
     await fleet.operate('fleet maintain --once');
-    await fleet.skipTo((this.endMs += DAY_MS));
+    await fleet.skipTo((this.endMs += this.dayMs));
     return fleet.startRound(`--max-participants ${fleet.nodes.size}`);
   }
 
