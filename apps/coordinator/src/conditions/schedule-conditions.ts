@@ -201,7 +201,8 @@ interface ClosedPairs {
   /** True if the counts are hidden, so that a longer period may not help. */
   readonly isGuess: boolean;
   readonly hasPeriods: boolean;
-  /** True if the last round was of no use at all. */
+  readonly carries: boolean;
+  /** True if the last round was of no use at all, and no recent round has opened carried totals. */
   readonly isUseless: boolean;
 }
 
@@ -209,8 +210,9 @@ export const pairsClosed = defineCondition({
   reason: 'pairs_closed',
   summary: 'Even [the longest period](rounds.md#quiet-fleets) leaves most requests encrypted.',
   severity: ({ isUseless }: ClosedPairs) => (isUseless ? 'due' : 'note'),
-  detail: ({ longestMs, threshold }) =>
-    `most requests stay encrypted and are missing from the results, even with a period of ${formatDuration(longestMs)}; ` +
+  detail: ({ longestMs, threshold, carries }) =>
+    `most requests stay encrypted and are missing from the results${carries ? ' unless their second attempt opens them' : ''}, ` +
+    `even with a period of ${formatDuration(longestMs)}; ` +
     `a model–task pair needs about ${threshold} requests from several routers to be decrypted`,
   remedies: ({ cluster, neededMs, isGuess, hasPeriods }) => {
     const share: Remedy = {

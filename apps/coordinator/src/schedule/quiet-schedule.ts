@@ -14,7 +14,7 @@ import {
   wouldOpen,
 } from '@secagg/protocol/internal';
 import { type PutOffReason } from '@secagg/schema';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration, MAX_CARRY_MS } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { pairsClosed, periodCutShort } from '../conditions/schedule-conditions';
 import { findCluster } from '../fleet/routers';
@@ -153,9 +153,14 @@ export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: Tri
   // The schedule tries its longest period next, and one quiet night proves nothing.
   if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
   const neededMs = plan.watch ? undefined : findOpeningPeriod(choices);
-  const isUseless = isAllClosed && !plan.watch;
+  const { spans, fruitless, awaitsFirstResult } = pastRounds(state, plan.cluster);
+  const carries = spans !== undefined;
+  // Rounds that open nothing are expected between the second attempts.
+  const hasSpanResults = carries && !awaitsFirstResult && fruitless * longestMs <= MAX_CARRY_MS;
+  const isUseless = isAllClosed && !plan.watch && !hasSpanResults;
   const { threshold, hasHiddenRequests: isGuess = false } = traffic;
-  return [pairsClosed({ cluster: plan.cluster, longestMs, threshold, neededMs, isGuess, hasPeriods, isUseless })];
+  const { cluster } = plan;
+  return [pairsClosed({ cluster, longestMs, threshold, neededMs, isGuess, hasPeriods, carries, isUseless })];
 }
 
 /** Returns a period beyond the schedule's longest that would open the pairs of most requests, if there is one. */

@@ -16,7 +16,7 @@ import {
   runCommittee,
 } from '@secagg/protocol/internal';
 import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { isClosed, limitPresence } from '@secagg/schema/internal';
+import { isClosed, limitPresence, listCarriedRounds, readRoundSpans } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
 import { listDue } from '../../src/conditions/render';
@@ -24,6 +24,7 @@ import { assessHealth } from '../../src/overview/health';
 import { NodeClocks } from '../../src/fleet/node-clocks';
 import { RouterActivity } from '../../src/fleet/router-activity';
 import { WaitingRouters } from '../../src/fleet/waiting-routers';
+import { type Marks } from '../../src/planning/periods';
 import { type NextRound } from '../../src/schedule/next-round';
 import { createAnnouncementStep, RoundTriggers } from '../../src/schedule/start-rounds';
 import { type RuntimeState } from '../../src/state/runtime-state';
@@ -39,6 +40,7 @@ export type Rates = Readonly<Record<string, readonly number[]>>;
 export interface Period {
   readonly hours: number;
   readonly requests: number;
+  /** Includes the requests that the round has carried. */
   readonly openRequests: number;
 }
 
@@ -49,6 +51,10 @@ export class SimulatedSchedule {
   encryptedRounds = 0;
   /** The nodes' `observationRetentionHours`. */
   retentionHours = Infinity;
+  /** Whether the nodes offer to carry their totals. */
+  retainsTotals = false;
+  /** For each round, each router's requests by model. */
+  private readonly history = new Map<number, Rates>();
   private readonly triggered: TriggeredCluster;
   private readonly waiting = new WaitingRouters();
   private readonly random: RandomBytes;
@@ -116,9 +122,10 @@ export class SimulatedSchedule {
     );
   }
 
-  private get marks(): Map<string, { markMs: number }> {
+  private get marks(): Marks {
     const markMs = Math.max(START_MS, this.nowMs - this.retentionHours * HOUR_MS);
-    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, { markMs }]));
+    const retained = this.retainsTotals ? [[1, this.history.size] as const] : [];
+    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, { markMs, retained }]));
   }
 
   private createTriggers(state: LocalFleet['coordinator']['state']): RoundTriggers {
@@ -136,11 +143,18 @@ export class SimulatedSchedule {
     coordinator.commit(createAnnouncementStep(runtime, this.triggered.plan, false, this.marks)(coordinator.state));
     const key = roundKey(cluster, coordinator.state.latestRound.get(cluster) as number);
     const round = roundOf(coordinator.state, key);
-    const { layout } = round.verified.config;
-    const counts = Object.entries(rates).map(([model, perHour]) => ({
+    const { config } = round.verified;
+    const { layout } = config;
+    const own = Object.entries(rates).map(([model, perHour]) => ({
       model,
       byRouter: perHour.map((rate) => this.drawCount(rate * hours)),
     }));
+    this.history.set(config.round, Object.fromEntries(own.map(({ model, byRouter }) => [model, byRouter])));
+    const counts = own.map(({ model, byRouter }) => {
+      const span = listCarriedRounds(readRoundSpans(config), `${model}:general`, 'requests');
+      const earlier = span.map((entry) => this.history.get(entry.round)?.[model] ?? []);
+      return { model, byRouter: byRouter.map((count, r) => earlier.reduce((sum, past) => sum + (past[r] ?? 0), count)) };
+    });
     const vectors = fleet.routers.map((_, r) =>
       this.buildVector(
         layout,
@@ -156,7 +170,7 @@ export class SimulatedSchedule {
     fleet.forget(key);
     const open = counts.filter(({ model }) => !isClosed(layout, sums, layout.keys.indexOf(`${model}:general`)));
     const add = (some: typeof counts): number => some.flatMap(({ byRouter }) => byRouter).reduce((a, b) => a + b, 0);
-    return { hours, requests: add(counts), openRequests: add(open) };
+    return { hours, requests: add(own), openRequests: add(open) };
   }
 
   /** Has about the variance of a Poisson count. */
