@@ -129,7 +129,9 @@ async function crashAtEveryPoint(name: string, points: readonly string[], losesP
   while (service.pending.length > 0) {
     const [point] = service.pending;
     included.push(await runWeek(service, included.length, name === NODE));
-    process.stderr.write(`${name} ${losesPower} week ${included.length} ${included.at(-1)} ${point} -> ${service.pending[0]}\n`); // DEBUG
+    process.stderr.write(
+      `${name} ${losesPower} week ${included.length} ${included.at(-1)} ${point} -> ${service.pending[0]}\n`,
+    ); // DEBUG
     expect(service.pending).not.toContain(point);
   }
   return included;

@@ -41,7 +41,8 @@ export class CrashingService {
   /** Resolves once the process listens or has reached its crash point. */
   async start({ isArmed }: { readonly isArmed: boolean }): Promise<void> {
     const { fleet, name, pending } = this;
-    const environment: Record<string, string> = isArmed && pending.length > 0 ? { SECAGG_UNSAFE_CRASH_AT: pending[0] } : {};
+    const environment: Record<string, string> =
+      isArmed && pending.length > 0 ? { SECAGG_UNSAFE_CRASH_AT: pending[0] } : {};
     if (this.losesPower) {
       this.filesAtStart = readFileTree(this.dataDir);
       fleet.wrap = (command) => wrapInStrace(this.straceFile, command);

@@ -45,7 +45,10 @@ export class DailyFleet {
   private endMs = 0;
 
   /** @param dayMs the length of each round's period */
-  constructor(ids: readonly string[], private readonly dayMs = DAY_MS) {
+  constructor(
+    ids: readonly string[],
+    private readonly dayMs = DAY_MS,
+  ) {
     this.fleet = new Fleet(ids);
   }
 

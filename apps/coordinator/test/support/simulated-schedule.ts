@@ -153,7 +153,10 @@ export class SimulatedSchedule {
     const counts = own.map(({ model, byRouter }) => {
       const span = listCarriedRounds(readRoundSpans(config), `${model}:general`, 'requests');
       const earlier = span.map((entry) => this.history.get(entry.round)?.[model] ?? []);
-      return { model, byRouter: byRouter.map((count, r) => earlier.reduce((sum, past) => sum + (past[r] ?? 0), count)) };
+      return {
+        model,
+        byRouter: byRouter.map((count, r) => earlier.reduce((sum, past) => sum + (past[r] ?? 0), count)),
+      };
     });
     const vectors = fleet.routers.map((_, r) =>
       this.buildVector(

@@ -57,7 +57,9 @@ async function tallyLog(path: string, router: number): Promise<Tally[]> {
  */
 export async function readFleets(directory: string, { repetitions }: StudyOptions): Promise<Fleets> {
   const files = readdirSync(directory).filter((name) => name.endsWith('.csv'));
-  const tallies = (await Array.fromAsync(files.sort(), (name, router) => tallyLog(join(directory, name), router))).flat();
+  const tallies = (
+    await Array.fromAsync(files.sort(), (name, router) => tallyLog(join(directory, name), router))
+  ).flat();
   const logged = [...new Set(tallies.map(({ day }) => day))];
   const firstDay = Math.min(...logged);
   const days = WEEK_DAYS * Math.floor((Math.max(...logged) + 1 - firstDay) / WEEK_DAYS);

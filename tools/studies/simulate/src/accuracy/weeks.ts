@@ -123,7 +123,8 @@ function runFleet(volumes: FleetVolumes, carry: boolean, options: WeeksOptions, 
   for (const [k, opened] of openedDays.entries()) {
     const users = volumes.filter((_, router) => getMeanRequests(router, k, 0, FRESH_DAYS) >= 1).length;
     for (let day = DAYS - FRESH_DAYS + 1; users > 0 && day <= DAYS; day++) {
-      const isFresh = (days: readonly number[]): number => Number(days.some((at) => at <= day && day - at <= FRESH_DAYS));
+      const isFresh = (days: readonly number[]): number =>
+        Number(days.some((at) => at <= day && day - at <= FRESH_DAYS));
       samples.shared.push(Number(users >= 3));
       samples.pairs.push(isFresh(opened.requests));
       samples.quality.push(isFresh(opened.scores));
@@ -149,7 +150,8 @@ export function measureWeeks(fleets: Fleets, options: WeeksOptions): { readonly 
 }
 
 export function formatWeeks({ rows }: ReturnType<typeof measureWeeks>): string {
-  const show = (name: keyof Samples) => (row: Row) => (row[name] === null ? 'none' : `${(100 * row[name]).toFixed(1)}%`);
+  const show = (name: keyof Samples) => (row: Row) =>
+    row[name] === null ? 'none' : `${(100 * row[name]).toFixed(1)}%`;
   return [
     `The shares of used pairs with a value that is at most ${FRESH_DAYS} days old, and of carried values whose interval covers the truth:`,
     '',
