@@ -3,15 +3,16 @@ import { type RewardObservation } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { type HeldRound } from '@secagg/testbed/held-round';
-import { around } from '../../tools/testing/crash-test/src/points/crash-point';
-import { canTrace } from '../../tools/testing/crash-test/src/power/strace';
-import { CrashingService, listStoredValues } from './support/crashing-service';
+import { canTrace } from '@secagg/testbed/power/strace';
+import { listStoredValues } from '../../apps/router-node/test/support/stored-totals';
+import { CrashingService } from './support/crashing-service';
 import { DailyFleet, type DayTraffic } from './support/daily-fleet';
 
 jest.setTimeout(3_600_000);
 
 const NODE = 'lagos';
 const IDS = ['berlin', NODE, 'lima', 'osaka'];
+const OTHERS = IDS.filter((id) => id !== NODE);
 const REQUESTS = 600;
 const SCORES = 250;
 /** Only guards against hangs. */
@@ -19,16 +20,22 @@ const WAIT_LIMIT_MS = 600_000;
 /** The noise exceeds this many standard errors in two of a billion values. */
 const TOLERANCE = 6;
 
+const around = (step: string): string[] => ['before', 'in', 'after'].map((when) => `${when}-${step}`);
+
 /** In the order of a round, so that one round can reach several. */
 const NODE_POINTS = [
-  ...around('observations-taken'),
-  ...around('router/contribution-prepared'),
-  ...['before', 'in', 'after'].map((when) => `${when}-send:contribution`),
-  ...around('router/receipt-received'),
-  ...around('router/round-settled'),
-  ...around('observations-released'),
+  ...around('durable:observations-taken'),
+  ...around('durable:router/contribution-prepared'),
+  ...around('send:contribution'),
+  ...around('durable:router/receipt-received'),
+  ...around('durable:router/round-settled'),
+  ...around('durable:observations-released'),
 ];
-const COORDINATOR_POINTS = ['after-durable:presence-opened', ...around('round-published'), ...around('finish-round')];
+const COORDINATOR_POINTS = [
+  'after-durable:presence-opened',
+  ...around('durable:round-published'),
+  ...around('durable:finish-round'),
+];
 
 /**
  * `rare` has two routers in a week's first round, and opens in the second. `lone` stays closed in both. It swaps names
@@ -54,6 +61,14 @@ function createTraffic(week: number, isCarrying: boolean): DayTraffic {
 const listValues = (...models: string[]): string[] =>
   models.flatMap((model) => [`${model}:general requests`, `${model}:general scores`]).sort();
 
+interface Crashes {
+  readonly name: string;
+  readonly points: readonly string[];
+  readonly losesPower?: boolean;
+  /** Whether the node restarts only after the round is published. */
+  readonly staysDown?: boolean;
+}
+
 let daily: DailyFleet;
 beforeEach(() => (daily = new DailyFleet(IDS, 3.5 * DAY_MS)));
 afterEach(() => daily.fleet.close());
@@ -77,12 +92,14 @@ async function advance({ config, number }: HeldRound): Promise<boolean> {
 }
 
 /** Runs a week, and returns whether its carrying round included the node. */
-async function runWeek(service: CrashingService, week: number, isNode: boolean): Promise<boolean> {
+async function runWeek(service: CrashingService, week: number, { name, staysDown }: Crashes): Promise<boolean> {
+  const isNode = name === NODE;
   const { fleet, days } = daily;
   const { lone, busy } = nameModels(week);
   await daily.runDay(createTraffic(week, false));
   await eventually('the account', async () => (await readAccount()).at(-1)?.carried === 2 * REQUESTS, WAIT_LIMIT_MS);
-  const listStored = (day: number): string[] => listStoredValues(fleet, NODE, days[day].config.round).sort();
+  const listStored = (day: number): string[] =>
+    listStoredValues(fleet.locateNode(NODE), NODE, days[day].config.round).sort();
   await service.kill();
   if (isNode) expect(listStored(2 * week)).toEqual(listValues('rare', lone));
   await service.start({ isArmed: true });
@@ -91,13 +108,15 @@ async function runWeek(service: CrashingService, week: number, isNode: boolean):
   const traffic = createTraffic(week, true);
   const round = await daily.announce(traffic);
   expect(round.config.carried?.rounds.map((entry) => entry.round)).toEqual([days[2 * week].config.round]);
-  await eventually('the carrying round', () => service.survives(() => advance(round)), WAIT_LIMIT_MS);
+  const whileDown = staysDown ? () => round.finish(OTHERS.map((id) => fleet.node(id).client)) : undefined;
+  await eventually('the carrying round', () => service.survives(() => advance(round), whileDown), WAIT_LIMIT_MS);
   await service.kill();
-  const stored = isNode ? [listStored(2 * week), listStoredValues(fleet, NODE, round.number)] : undefined;
+  const stored = isNode
+    ? [listStored(2 * week), listStoredValues(fleet.locateNode(NODE), NODE, round.number)]
+    : undefined;
   await service.start({ isArmed: false });
   await fleet.waitForNodes();
-  const others = IDS.filter((id) => id !== NODE);
-  const { participants = [] } = await daily.finish(round, traffic, others);
+  const { participants = [] } = await daily.finish(round, traffic, OTHERS);
 
   const isIncluded = participants.some((id) => id === NODE);
   const published = daily.listValues().filter(({ day }) => day >= 2 * week);
@@ -118,7 +137,8 @@ async function runWeek(service: CrashingService, week: number, isNode: boolean):
 }
 
 /** Runs weeks until the service has crashed at every point, and returns whether each week included the node. */
-async function crashAtEveryPoint(name: string, points: readonly string[], losesPower = false): Promise<boolean[]> {
+async function crashAtEveryPoint(crashes: Crashes): Promise<boolean[]> {
+  const { name, points, losesPower = false } = crashes;
   const { fleet } = daily;
   await daily.start('--models rare,model-0,model-1', 1);
   const service = new CrashingService(fleet, name, points, losesPower);
@@ -128,10 +148,7 @@ async function crashAtEveryPoint(name: string, points: readonly string[], losesP
   const included: boolean[] = [];
   while (service.pending.length > 0) {
     const [point] = service.pending;
-    included.push(await runWeek(service, included.length, name === NODE));
-    process.stderr.write(
-      `${name} ${losesPower} week ${included.length} ${included.at(-1)} ${point} -> ${service.pending[0]}\n`,
-    ); // DEBUG
+    included.push(await runWeek(service, included.length, crashes));
     expect(service.pending).not.toContain(point);
   }
   return included;
@@ -139,14 +156,23 @@ async function crashAtEveryPoint(name: string, points: readonly string[], losesP
 
 describe('a carrying round publishes each total once, or the account names its loss', () => {
   it('when a node is killed', async () => {
-    expect((await crashAtEveryPoint(NODE, NODE_POINTS)).at(-1)).toBe(true);
+    expect((await crashAtEveryPoint({ name: NODE, points: NODE_POINTS })).at(-1)).toBe(true);
   });
 
   (canTrace() ? it : it.skip)('when a node loses power', async () => {
-    expect((await crashAtEveryPoint(NODE, NODE_POINTS, true)).at(-1)).toBe(true);
+    expect((await crashAtEveryPoint({ name: NODE, points: NODE_POINTS, losesPower: true })).at(-1)).toBe(true);
+  });
+
+  it('when a node stays down until the round is published', async () => {
+    const points = [
+      'after-send:contribution',
+      'after-durable:observations-taken',
+      'after-durable:router/contribution-prepared',
+    ];
+    expect(await crashAtEveryPoint({ name: NODE, points, staysDown: true })).toEqual([true, false, false]);
   });
 
   it('when the coordinator is killed', async () => {
-    expect(await crashAtEveryPoint('coordinator', COORDINATOR_POINTS)).not.toContain(false);
+    expect(await crashAtEveryPoint({ name: 'coordinator', points: COORDINATOR_POINTS })).not.toContain(false);
   });
 });

@@ -1,14 +1,8 @@
 /** Runs one service of a fleet as a process that kills itself at a sequence of named crash points. */
-import { join } from 'node:path';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { readStoreKey, systemRandom } from '@secagg/host';
-import { CARRIED_VALUES, type RetainedTotals } from '@secagg/schema/internal';
-import { Database } from '@secagg/journal/sqlite';
-import { observationMigrations } from '../../../apps/router-node/src/store/observations/observation-migrations';
-import { openRowSeal } from '../../../apps/router-node/src/store/observations/rows/row-seal';
-import { losePower, readFileTree } from '../../../tools/testing/crash-test/src/power/power-loss';
-import { wrapInStrace } from '../../../tools/testing/crash-test/src/power/strace';
+import { losePower, readFileTree } from '@secagg/testbed/power/power-loss';
+import { wrapInStrace } from '@secagg/testbed/power/strace';
 import { type Fleet } from '../../support/fleet';
 
 export class CrashingService {
@@ -61,31 +55,16 @@ export class CrashingService {
     if (this.losesPower) await losePower(this.dataDir, this.filesAtStart, this.straceFile, this.process.pid);
   }
 
-  /** Checks a condition, and returns false if the process crashes. It then restarts with its next crash point. */
-  async survives(check: () => Promise<boolean>): Promise<boolean> {
+  /** Checks a condition, and returns false if the process crashes. After `whileDown`, it restarts with its next point. */
+  async survives(check: () => Promise<boolean>, whileDown?: () => Promise<unknown>): Promise<boolean> {
     const { process } = this;
     // A request to a process that has just died fails before its exit is reported.
     const isTrue = await Promise.race([check().catch(() => false), process.ended]);
     if (process.isRunning) return isTrue === true;
     await this.kill();
     this.pending.shift();
+    await whileDown?.();
     await this.start({ isArmed: true });
     return false;
-  }
-}
-
-/** Lists the values of a round that a stopped node has stored, which are all that a coordinator could make it carry. */
-export function listStoredValues(fleet: Fleet, router: string, round: number): string[] {
-  const directory = fleet.locateNode(router);
-  const database = Database.open(join(directory, 'data', 'observations.db'), observationMigrations);
-  try {
-    const storeKey = readStoreKey('storeKeyFile', join(directory, 'store.key'));
-    const seal = openRowSeal(database, { storeKey, router, random: systemRandom });
-    return database.all('SELECT id, body FROM carried_totals WHERE round = ?', round).flatMap(([id, body]) => {
-      const totals = JSON.parse(seal.open(body, 'carried_totals', id as number)) as RetainedTotals;
-      return CARRIED_VALUES.flatMap((value) => Object.keys(totals[value]).map((key) => `${key} ${value}`));
-    });
-  } finally {
-    database.close();
   }
 }

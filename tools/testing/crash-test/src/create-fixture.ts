@@ -9,8 +9,8 @@ import { type UnsafeDraw } from '@secagg/test-support/random';
 import { Launcher } from '@secagg/fixtures/launcher';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { type Role } from './points';
-import { readFileTree, losePower } from './power/power-loss';
-import { wrapInStrace } from './power/strace';
+import { readFileTree, losePower } from '@secagg/testbed/power/power-loss';
+import { wrapInStrace } from '@secagg/testbed/power/strace';
 import { writePreload } from './store-faults/failing-commits';
 
 export interface Scripts {

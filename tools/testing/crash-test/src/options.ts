@@ -1,6 +1,6 @@
 /** Command-line options of the crash test. */
 import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-import { canTrace } from './power/strace';
+import { canTrace } from '@secagg/testbed/power/strace';
 
 const command = () =>
   toolCommand(

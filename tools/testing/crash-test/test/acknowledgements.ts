@@ -1,5 +1,5 @@
 /** Pairs each acknowledgement by a traced process with the files that would survive a power loss at that moment. */
-import { DurableDisk, parseStraceLog } from '../src/power/power-loss';
+import { DurableDisk, parseStraceLog } from '@secagg/testbed/power/power-loss';
 
 export interface Acknowledgement {
   /** The request line of the acknowledged or outgoing request. */

@@ -9,7 +9,7 @@ import { DEFAULT_KIND } from '@secagg/testbed/crashes/terms';
 import { request } from 'undici';
 import { createFixture } from '../src/create-fixture';
 import { coordinatorOperations } from '../src/points';
-import { canTrace } from '../src/power/strace';
+import { canTrace } from '@secagg/testbed/power/strace';
 import { findProblems, findScripts, runCrashTest } from './run-crash-test';
 
 jest.setTimeout(900_000);
