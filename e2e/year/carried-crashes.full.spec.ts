@@ -79,7 +79,7 @@ async function readAccount(): Promise<Record<string, number>[]> {
   return (account?.periods.slice(0, 2) ?? []).map(({ outcomes }) => outcomes).reverse();
 }
 
-/** Takes one step in a held round, and returns whether the round is over and the node has settled its store. */
+/** Takes one step in a held round, and returns whether the round has finished and the node has settled its store. */
 async function advance({ config, number }: HeldRound): Promise<boolean> {
   const { fleet } = daily;
   fleet.clock.releasePendingSlots();

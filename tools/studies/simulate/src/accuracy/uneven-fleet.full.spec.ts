@@ -68,7 +68,7 @@ it('covers the true quality if the sampling error is as large as the noise', asy
 describe('when every router reaches every limit', () => {
   it.each([
     [6, 131],
-    [40, 40],
+    [40, 39],
   ])('matches the formulas for %i routers', async (routers, allowance) => {
     const result = await measureRecorded(1e9, '--routers', String(routers));
     // With quotas, a count has 1.6 times the scale of the centred successes, so their noise is that much higher.
