@@ -85,6 +85,7 @@ describe("a project's test target in Nx", () => {
 
 describe('a tier with a path argument', () => {
   it('runs only the matching specs of that tier', () => {
-    expect(listSpecs('scheduled e2e/year')).toEqual(['e2e/year/year.scheduled.spec.ts']);
+    const specs = run('git', 'ls-files', 'e2e/year/*.scheduled.spec.ts');
+    expect(listSpecs('scheduled e2e/year').sort()).toEqual(specs);
   });
 });
