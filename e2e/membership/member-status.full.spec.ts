@@ -235,7 +235,7 @@ it('names the restored nodes that decline every round', async () => {
   expect((await runAsOperator('status')).out).toMatch(/no contribution from lima, osaka.*\n.*\(secagg status\)/);
   expect((await runAsMember('lima', 'status')).out).toMatch(/budget_exhausted[^]*--assume-spent-rho/);
   const seenByMember = await runAsMember('berlin', `status ${fleet.url}`);
-  expect(seenByMember.out).toMatch(/fewer routers contributed than the round required$/m);
+  expect(seenByMember.out).toMatch(/fewer routers contributed than the round required(, and \d declined it)?$/m);
 });
 
 it('recovers once they bound their spending, even with a restored coordinator', async () => {

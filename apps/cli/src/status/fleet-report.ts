@@ -69,8 +69,8 @@ function formatFleet(
 
 type ClusterOverview = Overview['clusters'][number];
 
-function formatRound({ latest, next }: ClusterOverview): string {
-  const after = next === null ? '' : `, next ${formatMinute(next)}`;
+function formatRound({ latest, next, can_succeed: canSucceed }: ClusterOverview): string {
+  const after = next === null ? '' : `, next ${formatMinute(next)}${canSucceed === false ? ' (cannot succeed)' : ''}`;
   const values = latest?.result?.keys === 0 ? ' without any values' : '';
   return latest
     ? `round ${latest.round} ${latest.phase}${values}, ${pluralise(latest.contributions, 'contribution')}${after}`

@@ -8,7 +8,7 @@ import {
   listEntryNotes,
   recommendationsSchema,
 } from '@secagg/comparison';
-import { arrangeProblems, listAccountLines } from '@secagg/conditions';
+import { arrangeProblems, findCaveat, listAccountLines } from '@secagg/conditions';
 import { describeRoundJump } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
@@ -49,8 +49,9 @@ export async function fetchNodeReport(
   const jump = describeRoundJump(status.participations.map(({ round }) => round));
   const nodeNowMs = status.now === undefined ? Date.now() : Date.parse(status.now);
   const { shown, socketPath } = parseServiceUrl(url);
+  const caveat = findCaveat(problems);
   return buildReport(problems, status, (state) => [
-    `node ${id}: ${state}`,
+    `node ${id}: ${state}${caveat && state === 'well' ? `, but it ${caveat}` : ''}`,
     ...formatProblems(target, 'To do', leading),
     '',
     ...(account.length > 0 ? [...account, ''] : []),

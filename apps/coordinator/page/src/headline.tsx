@@ -1,5 +1,4 @@
 /** The top of the page: the fleet's verdict, its latest result, and the steps that lead to a first one. */
-import { getVerdict } from '@secagg/conditions';
 import { type ListedRound, type Overview } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatRelativeTime } from '@secagg/dashboard/parts/format';
@@ -52,14 +51,20 @@ export function Headline({ glance: { data, problem }, leading, notes, cluster, p
       <p class="since">
         {published ? <Publication round={published} now={now} /> : 'No round has been published yet. '}
         {isLatestEmpty ? <Publication round={latest} now={now} /> : null}
-        {cluster?.next && getVerdict(data.due) !== 'broken' && Date.parse(cluster.next) - now > SOON_MS
-          ? `The next round starts ${formatRelativeTime(cluster.next, now)}.`
-          : ''}
+        {cluster ? describeNextRound(cluster, now) : ''}
       </p>
       {steps ? <FirstSteps steps={steps} /> : null}
       <PrivacyNotes notes={notes} />
     </Verdict>
   );
+}
+
+function describeNextRound({ next, can_succeed: canSucceed }: Cluster, now: number): string {
+  if (next === null || Date.parse(next) - now <= SOON_MS) return '';
+  const time = formatRelativeTime(next, now);
+  return canSucceed === false
+    ? `The next round is due ${time}, but it cannot succeed until this is fixed.`
+    : `The next round starts ${time}.`;
 }
 
 function Publication({ round: listed, now }: { round: ListedRound; now: number }): JSX.Element | null {

@@ -1,9 +1,11 @@
 /** Lists the cluster's routers with their connectivity and rejections, and pending enrolments. */
+import { describeDecline } from '@secagg/conditions';
 import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatDate, formatRelativeTime } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
+import { toSentence } from '@secagg/dashboard/parts/verdict';
 import { FleetCommand } from './fleet-command';
 
 type RouterRow = ClusterRouters['routers'][number];
@@ -50,7 +52,7 @@ const Approvals = ({ enrolments, now }: { enrolments: WaitingEnrolments; now: nu
 
 /** Sort priority. Routers that need attention come first, and the rest keep their order. */
 const getUrgency = (router: RouterRow): number =>
-  router.invalid_input ? 3 : router.is_due ? 2 : router.in_contact ? 0 : 1;
+  router.invalid_input ? 3 : router.is_due ? 2 : router.in_contact && !router.declines ? 0 : 1;
 
 const List = ({ routers, now }: { routers: RouterRow[]; now: number }) => (
   <Table
@@ -100,6 +102,13 @@ const List = ({ routers, now }: { routers: RouterRow[]; now: number }) => (
 
 function renderStatus(router: RouterRow) {
   if (router.invalid_input) return <InvalidInput isExcluded={router.invalid_input.is_excluded} />;
+  if (router.declines)
+    return (
+      <>
+        <Status tone="due">{router.in_contact ? 'Declines rounds' : 'Offline'}</Status>
+        <small>{toSentence(describeDecline(router.declines))}</small>
+      </>
+    );
   if (router.in_contact) return <Status tone="good">Connected</Status>;
   return router.last_seen === null ? <Status tone="quiet">Not seen yet</Status> : <Status tone="due">Offline</Status>;
 }

@@ -2,20 +2,37 @@
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { CHECK_NODE_STATUS, DIAGNOSE_NODE } from './router-conditions';
 
-export const insufficientParticipants = defineCondition({
+export interface Shortfall {
+  /** The number of routers that declined the round. */
+  readonly declined: number;
+  /** True if too few routers were connected and willing, so that more time would not have helped. */
+  readonly wasHopeless: boolean;
+}
+
+const RESTORE_ROUTERS: readonly Remedy[] = [
+  { actor: 'operator', text: 'fix the problems of the routers that declined it or were not connected, if they remain' },
+  CHECK_NODE_STATUS,
+];
+
+const ALLOW_MORE_TIME: readonly Remedy[] = [
+  CHECK_NODE_STATUS,
+  { actor: 'operator', text: 'if nodes missed the deadline, give them more time with a longer `durationMs`' },
+  {
+    actor: 'node_owner',
+    text:
+      'if a node still reports `slot_missed` after that, raise its `prepareMs` by the same amount, and never tune ' +
+      'that setting to its traffic',
+  },
+];
+
+export const insufficientParticipants = defineCondition<Shortfall>({
   reason: 'insufficient_participants',
   summary: 'The last round aborted, because too few routers contributed.',
   severity: 'due',
-  detail: () => 'fewer routers contributed than the round required',
-  remedies: () => [
-    CHECK_NODE_STATUS,
-    { actor: 'operator', text: 'if nodes missed the deadline, give them more time with a longer `durationMs`' },
-    {
-      actor: 'node_owner',
-      text:
-        'if a node still reports `slot_missed` after that, raise its `prepareMs` by the same amount, and never tune ' +
-        'that setting to its traffic',
-    },
+  detail: ({ declined }) =>
+    `fewer routers contributed than the round required${declined > 0 ? `, and ${declined} declined it` : ''}`,
+  remedies: ({ wasHopeless }) => [
+    ...(wasHopeless ? RESTORE_ROUTERS : ALLOW_MORE_TIME),
     { actor: 'operator', text: 'if the rounds are scheduled, wait for the retry, which starts automatically' },
   ],
 });

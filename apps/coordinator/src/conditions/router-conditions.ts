@@ -1,5 +1,5 @@
 /** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { type Decline, defineCondition, type Remedy } from '@secagg/conditions';
 import { formatDuration, getRetentionHours } from '@secagg/schema/internal';
 import { formatList, formatMissing, formatNames } from './format';
 
@@ -41,16 +41,86 @@ interface Shortage {
 const describeShortage = ({ needed, connected, admitted, missing }: Shortage): string =>
   `a round needs ${needed} routers, but ${connected} of ${admitted} are connected${formatMissing(missing)}`;
 
+/** `late`: the router lacks the start of the round's period. */
+export type ShortageCause = 'missing' | Decline | 'late';
+
+interface Routers {
+  readonly count: number;
+  readonly names: readonly string[];
+}
+
+interface MixedShortage extends Shortage {
+  /** The number of routers that can contribute. */
+  readonly available: number;
+  readonly causes: readonly (Routers & { readonly cause: ShortageCause })[];
+}
+
+const FIX_BUDGETS: readonly Remedy[] = [
+  {
+    actor: 'node_owner',
+    text: 'read in the status of each exhausted node how to restore its budget',
+    command: ['status'],
+  },
+  { actor: 'operator', text: 'or plan fewer or cheaper rounds' },
+];
+
+/** A shortage lists its causes in this order. `consent_missing` and `routers_decline` have their own remedies. */
+const SHORTAGE_CAUSES: Readonly<Record<ShortageCause, { one: string; several: string; remedies: readonly Remedy[] }>> =
+  {
+    missing: {
+      one: 'is not connected',
+      several: 'are not connected',
+      remedies: [
+        { actor: 'node_owner', text: 'start each missing node' },
+        DIAGNOSE_NODE,
+        { actor: 'authority', text: 'revoke and replace those that will not return' },
+      ],
+    },
+    consent: {
+      one: 'has not consented',
+      several: 'have not consented',
+      remedies: [{ actor: 'node_owner', text: 'decide whether to accept the policy' }],
+    },
+    budget: { one: 'has no privacy budget for it', several: 'have no privacy budget for it', remedies: FIX_BUDGETS },
+    limits: {
+      one: "rejected the last round because of its owner's limits",
+      several: "rejected the last round because of their owners' limits",
+      remedies: [{ actor: 'operator', text: 'if the plan already fits those limits, wait for the next round' }],
+    },
+    late: { one: 'joined too late for its period', several: 'joined too late for its period', remedies: [] },
+  };
+
+const listCauses = ({ causes }: MixedShortage) =>
+  Object.entries(SHORTAGE_CAUSES).flatMap(([name, wording]) =>
+    causes.filter(({ cause }) => cause === name).map((routers) => ({ ...routers, ...wording })),
+  );
+
+function describeMixedShortage(facts: MixedShortage): string {
+  if (facts.causes.every(({ cause }) => cause === 'missing')) return describeShortage(facts);
+  const clauses = listCauses(facts).map(
+    ({ count, names, one, several }) =>
+      `${count} ${count === 1 ? one : several}${names.length > 0 ? ` (${formatNames(names)})` : ''}`,
+  );
+  return `a round needs ${facts.needed} routers, but ${facts.available} of ${facts.admitted} can contribute: ${clauses.join(', ')}`;
+}
+
 export const tooFewRouters = defineCondition({
   reason: 'too_few_routers',
-  summary: 'Fewer routers are connected than a round needs.',
+  summary: 'Fewer routers can contribute than a round needs, because the others are not connected or decline rounds.',
   severity: 'broken',
-  detail: describeShortage,
-  remedies: () => [
-    { actor: 'node_owner', text: 'start each missing node' },
-    DIAGNOSE_NODE,
-    { actor: 'authority', text: 'revoke and replace those that will not return' },
-  ],
+  detail: describeMixedShortage,
+  remedies: (facts) => listCauses(facts).flatMap(({ remedies }) => remedies),
+});
+
+export const routersExhausted = defineCondition({
+  reason: 'routers_exhausted',
+  summary:
+    "Some nodes' own privacy budgets cannot pay for the next round, but rounds continue. This is a note while a " +
+    'spare router remains.',
+  severity: ({ hasSpare }: Routers & { readonly hasSpare: boolean }) => (hasSpare ? 'note' : 'due'),
+  detail: ({ count, names }) =>
+    `${count === 1 ? '1 router has' : `${count} routers have`} no privacy budget for the next round${formatList(names)}`,
+  remedies: () => FIX_BUDGETS,
 });
 
 export const routersConnecting = defineCondition({
@@ -142,7 +212,7 @@ interface MissingConsent {
   readonly count: number;
   /** Empty if the reader may not see the routers. */
   readonly names: readonly string[];
-  /** Whether too few other routers remain for a round. */
+  /** Whether the missing consent is the only reason why too few routers remain for a round. */
   readonly blocksRounds: boolean;
 }
 
@@ -158,7 +228,6 @@ export const consentMissing = defineCondition<MissingConsent>({
     { actor: 'node_owner', text: "read the change in the node's status, which has the command that accepts it" },
     { actor: 'authority', text: 'or restore the earlier terms' },
   ],
-  supersedes: ['insufficient_participants'],
 });
 
 export const invalidInputs = defineCondition({

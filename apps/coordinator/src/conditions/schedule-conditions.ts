@@ -141,13 +141,13 @@ interface Exhausted {
   /** An ISO time, or null if the budget never allows a round. */
   readonly availableAt: string | null;
   /** False if the budget may refill before the next round is due. */
-  readonly isRoundDue: boolean;
+  readonly blocksRound: boolean;
 }
 
 export const budgetExhausted = defineCondition({
   reason: 'budget_exhausted',
   summary: '[The privacy budget](rounds.md#the-budget-and-the-schedule) cannot pay for another round.',
-  severity: ({ isRoundDue }: Exhausted) => (isRoundDue ? 'broken' : 'due'),
+  severity: ({ blocksRound }: Exhausted) => (blocksRound ? 'broken' : 'due'),
   detail: ({ isSpent, availableAt }) =>
     `${isSpent ? 'the privacy budget is spent: ' : ''}no round can be announced` +
     (availableAt === null ? '' : ` before ${availableAt.slice(0, 10)}`),

@@ -1,8 +1,9 @@
 /** Determines when each node last contacted any replica, also before this process started. */
 import { isDeepStrictEqual } from 'node:util';
+import { type Decline } from '@secagg/conditions';
 import { type Part } from '@secagg/host';
-import { type FleetView } from '@secagg/protocol/internal';
-import { type PartyId } from '@secagg/schema';
+import { findReliedTerms, type FleetView, listTermsNeedingConsent } from '@secagg/protocol/internal';
+import { type ClusterHash, type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../state/runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { TASKS } from '../tasks';
@@ -29,9 +30,23 @@ export function listNodes(view: FleetView): PartyId[] {
   return [...new Set([...listRosterRouters(view), ...candidates])].sort();
 }
 
+/** Returns whether a term is now stronger than it was at that time, as far as the retained policies show. */
+function hasStrongerTerms(view: FleetView, cluster: string, sinceMs: number): boolean {
+  let earlier = view;
+  while (earlier.previous && earlier.policy.issued_at_ms > sinceMs) earlier = earlier.previous;
+  const [before, current] = [earlier, view].map((entry) => findReliedTerms(entry, cluster as ClusterHash));
+  return before !== undefined && current !== undefined && listTermsNeedingConsent(current, before).length > 0;
+}
+
+interface KnownContact {
+  readonly signedMs: number;
+  readonly missedMs: number;
+  readonly decline: Decline | undefined;
+}
+
 export class Contacts {
   readonly clocks = new NodeClocks();
-  private readonly stored = new Map<string, { readonly signedMs: number; readonly missedMs: number }>();
+  private readonly stored = new Map<string, KnownContact>();
 
   constructor(
     private readonly routers: RouterActivity,
@@ -50,6 +65,17 @@ export class Contacts {
     return { lastMs: lastMs || undefined, isConnected: isMissing ? false : undefined };
   }
 
+  /** Returns why a router declined rounds at its last signed poll, unless the cause may have ended since. */
+  findDecline(view: FleetView, cluster: string, router: string, nowMs: number): Decline | undefined {
+    if (this.isPolling(cluster, router, nowMs)) return this.routers.findDecline(router);
+    const { signedMs = 0 } = this.routers.get(router);
+    const stored = this.stored.get(router);
+    const last =
+      stored && stored.signedMs > signedMs ? stored : { signedMs, decline: this.routers.findDecline(router) };
+    // An absent node reports nothing new. Its budget may have refilled, and the plan may now fit its limits.
+    return last.decline === 'consent' && !hasStrongerTerms(view, cluster, last.signedMs) ? 'consent' : undefined;
+  }
+
   /** Returns whether a router polls for the rounds of this cluster. */
   isPolling(cluster: string, router: string, nowMs: number): boolean {
     const { lastMs = -Infinity, cluster: polled } = this.routers.get(router);
@@ -63,21 +89,23 @@ export class Contacts {
     const after = listNodes(view)
       .map((party) => {
         const missedMs = this.get(party, nowMs).isConnected === false ? nowMs : 0;
-        return this.merge([party, this.routers.get(party).signedMs ?? 0, missedMs], nowMs);
+        const { signedMs = 0 } = this.routers.get(party);
+        return this.merge([party, signedMs, missedMs, this.routers.findDecline(party)], nowMs);
       })
       .filter(([, signedMs, missedMs]) => signedMs > 0 || missedMs > 0);
     if (!isDeepStrictEqual(before, after)) await store.write(after);
   }
 
-  private merge([party, otherSignedMs, otherMissedMs]: StoredContact, nowMs: number): StoredContact {
+  private merge([party, otherSignedMs, otherMissedMs, otherDecline]: StoredContact, nowMs: number): StoredContact {
     // A time in the future comes from a clock that has since been corrected.
     const findLatest = (...times: number[]): number =>
       Math.max(0, ...times.filter((atMs) => atMs <= nowMs + ACTIVE_WINDOW_MS));
     const known = this.stored.get(party);
     const signedMs = findLatest(known?.signedMs ?? 0, otherSignedMs);
     const missedMs = this.get(party, nowMs).isConnected ? 0 : findLatest(known?.missedMs ?? 0, otherMissedMs);
-    this.stored.set(party, { signedMs, missedMs });
-    return [party, signedMs, missedMs];
+    const decline = signedMs === otherSignedMs ? otherDecline : known?.decline;
+    this.stored.set(party, { signedMs, missedMs, decline });
+    return decline ? [party, signedMs, missedMs, decline] : [party, signedMs, missedMs];
   }
 }
 

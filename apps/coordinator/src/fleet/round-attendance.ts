@@ -7,16 +7,18 @@ import { type RoundAttendance } from '@secagg/coordinator-api';
 import { listRouters, type RoundState } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { roundLacksRouters, routersMissRounds } from '../conditions/router-conditions';
-import { type AttendanceHistory, type RouterHistory } from '../store/attendance-store';
+import { type AttendanceHistory, type KnownAbsences, type RouterHistory } from '../store/attendance-store';
 import { type Contacts } from './contacts';
 import { type RouterActivity } from './router-activity';
 import { eligibleRouters } from './routers';
 
 const MAX_ROUNDS = 12;
+/** The number of rounds whose {@link KnownAbsences} are retained. */
+const MAX_EXPLAINED_ROUNDS = 50;
 
 export interface PollRecords {
   readonly contacts: Pick<Contacts, 'get'>;
-  readonly routerActivity: Pick<RouterActivity, 'get'>;
+  readonly routerActivity: Pick<RouterActivity, 'get' | 'findDecline'>;
 }
 
 type PublishedRound = Pick<RoundState, 'verified' | 'proposal' | 'headers'>;
@@ -54,7 +56,33 @@ export function addRound(
         attendance: [...earlier.attendance, latest].slice(-MAX_ROUNDS),
       };
     });
-  return { rounds: [...before.rounds, config.round].slice(-MAX_ROUNDS), routers };
+  return { ...before, rounds: [...before.rounds, config.round].slice(-MAX_ROUNDS), routers };
+}
+
+/** Explains a closed round's absences from the latest polls, so call this soon after it has closed. */
+export function explainAbsences(
+  { verified: { config, view, policy }, accepted }: Pick<RoundState, 'verified' | 'accepted'>,
+  { contacts, routerActivity }: PollRecords,
+  nowMs: number,
+): KnownAbsences {
+  const listed = listRouters(view, policy);
+  const isExpected = (router: string): boolean => routerActivity.get(router).cluster === config.cluster;
+  const expected = listed.length > 0 ? listed : eligibleRouters(view, config.cluster).filter(isExpected);
+  const absent = expected.filter((router) => !accepted.has(router as PartyId));
+  const online = absent.filter((router) => contacts.get(router, nowMs).isConnected !== false);
+  const declined = online.filter((router) => routerActivity.findDecline(router) !== undefined).sort();
+  const possible = accepted.size + online.length - declined.length;
+  const wasHopeless = absent.length > 0 && possible < config.min_participants_per_group * config.groups;
+  return { round: config.round, declined, wasHopeless };
+}
+
+export const findAbsences = ({ absences }: AttendanceHistory, round: number): KnownAbsences | undefined =>
+  absences?.find((entry) => entry.round === round);
+
+/** Retains the first explanation of a round, so that a write can be repeated. */
+export function addAbsences(before: AttendanceHistory, added: KnownAbsences): AttendanceHistory {
+  if (findAbsences(before, added.round) || (added.declined.length === 0 && !added.wasHopeless)) return before;
+  return { ...before, absences: [...(before.absences ?? []), added].slice(-MAX_EXPLAINED_ROUNDS) };
 }
 
 function describeContributions({ proposal }: PublishedRound): Map<string, RoundAttendance> {

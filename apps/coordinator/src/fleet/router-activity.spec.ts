@@ -45,11 +45,14 @@ it('shares the limits that nodes declined on until they rejoin', () => {
   for (const activity of [one, other]) expect([...activity.declined('a', 20)]).toEqual([]);
 });
 
-it('names a router as awaiting consent only if it signed the poll', () => {
+it('accepts a cause for declining only from a signed poll', () => {
   const [one, other] = [new RouterActivity(), new RouterActivity()];
   for (const router of ['signed', 'limited']) one.recordSignature(router, 10);
   for (const router of ['signed', 'forged']) one.recordPoll(router, 'a', undefined, 10, 'limits.accepted_terms');
   one.recordPoll('limited', 'a', undefined, 10, 'limits.round_cost');
   other.merge(one.serialize(10));
-  for (const activity of [one, other]) expect(activity.listAwaitingConsent('a', 10)).toEqual(['signed']);
+  for (const activity of [one, other]) {
+    const causes = ['signed', 'forged', 'limited'].map((router) => activity.findDecline(router));
+    expect(causes).toEqual(['consent', undefined, 'limits']);
+  }
 });

@@ -7,6 +7,7 @@
  * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
  * polls that other replicas have served.
  */
+import { type Decline } from '@secagg/conditions';
 import { type SecaggError } from '@secagg/schema';
 import { MINUTE_MS, problems } from '@secagg/schema/internal';
 import { extendSeries, type MarkSeries, type PolledMark, selectMark } from './polled-marks';
@@ -14,6 +15,16 @@ import { parseRelease, type UserAgent } from './user-agent';
 
 /** A node counts as active for this long after a poll. Must exceed the longest long poll. */
 export const ACTIVE_WINDOW_MS = 2 * MINUTE_MS;
+
+/** Maps the checks that a poll can name to their causes. An unknown name may come from another release. */
+const DECLINES = new Map<string | undefined, Decline>([
+  ['limits.accepted_terms', 'consent'],
+  ['limits.budget', 'budget'],
+  ['limits.round_cost', 'limits'],
+  ['limits.honest_quorum', 'limits'],
+  ['limits.noise', 'limits'],
+  ['limits.privacy_unit', 'limits'],
+]);
 
 interface Activity {
   /** The time of the last poll. */
@@ -24,7 +35,7 @@ interface Activity {
   readonly cluster?: string;
   /** The node's software version. A poll that states no version leaves it unchanged. */
   readonly version?: string;
-  /** The local limit check that made the node decline the last round. A node that declines sends no contribution. */
+  /** The local limit check that makes the node decline rounds. A node that declines sends no contribution. */
   readonly declines?: string | undefined;
   /** The earliest start of a period that the node accepts (polled-marks.ts). */
   readonly mark?: PolledMark | undefined;
@@ -109,11 +120,10 @@ export class RouterActivity {
     return limits;
   }
 
-  /** Returns the active routers that await their owners' consent to the policy. Only a signed poll can name one. */
-  listAwaitingConsent(cluster: string, nowMs: number): string[] {
-    return this.listActive(nowMs, cluster)
-      .filter(([router, { declines }]) => declines === 'limits.accepted_terms' && this.isSigning(router, nowMs))
-      .map(([router]) => router);
+  /** Returns why a router declined rounds at its last poll, however old it is. Only a signed poll can give a cause. */
+  findDecline(router: string): Decline | undefined {
+    const { declines, lastMs = 0 } = this.get(router);
+    return this.isSigning(router, lastMs) ? DECLINES.get(declines) : undefined;
   }
 
   /** Counts the active routers in a cluster, or in all clusters if none is given. */

@@ -4,9 +4,10 @@ import { type ListedRound } from '@secagg/coordinator-api';
 import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { formatOmitted } from '@secagg/schema/internal';
-import { type Excuse, insufficientParticipants, noNoise, noPeriods } from '../conditions/round-conditions';
-import { consentMissing, invalidInputs, routersDecline } from '../conditions/router-conditions';
+import { type Excuse, noNoise, noPeriods } from '../conditions/round-conditions';
+import { invalidInputs, routersDecline } from '../conditions/router-conditions';
 import { type NextFacts } from '../schedule/obstacles';
+import { type KnownAbsences } from '../store/attendance-store';
 import { explainRound } from '../results/round-advice';
 
 export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
@@ -16,6 +17,8 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   readonly invalidSenders?: readonly string[];
   /** The names of the local limits that cause active nodes to decline rounds. */
   readonly declined?: ReadonlySet<string>;
+  /** Why the last round lacks routers. */
+  readonly absences?: KnownAbsences | undefined;
   readonly excuse?: Excuse | undefined;
   /** A round that is being aborted, because too few routers contributed. */
   readonly failingRound?: number | undefined;
@@ -38,7 +41,7 @@ function formatAbsent({ absent }: ClusterFacts, round: number | undefined): stri
 }
 
 function checkLastRound(facts: ClusterFacts): Condition[] {
-  const { failingRound, rounds, excuse } = facts;
+  const { failingRound, rounds, excuse, absences } = facts;
   const finished = rounds.find(({ finished_at: at }) => at !== null);
   const round = failingRound ?? finished?.round;
   const absent = formatAbsent(facts, round);
@@ -47,8 +50,8 @@ function checkLastRound(facts: ClusterFacts): Condition[] {
   if (limits.length > 0) found.push(routersDecline({ limits, absent }));
   const outcome =
     failingRound === undefined
-      ? finished && explainRound(finished, finished.advice?.reason ?? null, excuse)
-      : insufficientParticipants();
+      ? finished && explainRound({ ...finished, absences }, finished.advice?.reason ?? null, excuse)
+      : explainRound({ phase: 'aborting', result: null, absences }, 'insufficient_participants');
   if (outcome) found.push({ ...outcome, detail: `round ${round}: ${outcome.detail}${absent}` });
   return found;
 }
@@ -59,25 +62,6 @@ export function listClusterFindings(facts: ClusterFacts): Condition[] {
   if (invalidSenders.length > 0) found.push(invalidInputs({ names: invalidSenders }));
   if (typeof budget?.without_noise === 'number') found.push(noNoise({ round: budget.without_noise }));
   return found;
-}
-
-interface ConsentFacts {
-  readonly eligible: readonly string[];
-  /** The number of routers that a round needs, or null if the cluster has no plan. */
-  readonly needed: number | null;
-  readonly withParties: boolean;
-}
-
-/** @param awaiting the routers whose signed polls report that their owners have not accepted the policy */
-export function checkConsent(
-  awaiting: readonly string[],
-  { eligible, needed, withParties }: ConsentFacts,
-): Condition[] {
-  const members = new Set(eligible);
-  const names = awaiting.filter((router) => members.has(router)).sort();
-  if (names.length === 0) return [];
-  const blocksRounds = eligible.length - names.length < (needed ?? 0);
-  return [consentMissing({ count: names.length, names: withParties ? names : [], blocksRounds })];
 }
 
 export function checkPeriods(policy: ClusterPolicy): Condition[] {

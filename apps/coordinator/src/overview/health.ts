@@ -2,7 +2,7 @@
  * Decides whether the fleet can produce its next result on time. Every problem with the severity `broken` comes from
  * here, so `secagg status`, the dashboard and the paging alert agree. Nothing here reads the store.
  */
-import { type Condition, getVerdict } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
 import { quorum } from '@secagg/crypto/internal';
 import {
@@ -33,11 +33,11 @@ import { type NextRound } from '../schedule/next-round';
 import { explainWait, listObstacles, type NextFacts } from '../schedule/obstacles';
 import { checkOverdue } from '../schedule/overdue';
 import { checkParticipantLimit } from '../planning/participant-limit';
-import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../planning/periods';
+import { findNextPeriod, hasPeriods, listExpectedRouters, withPeriodMinimum } from '../planning/periods';
 import { listScheduleProblems } from '../planning/plan-problems';
 import { checkClosedPairs } from '../schedule/quiet-schedule';
 import { type RoundTriggers } from '../schedule/start-rounds';
-import { type Attendance, checkAttendance } from './attendance';
+import { assessNextRound, type RoundFacts, type RouterState } from './round-outlook';
 import { type Contacts, listNodes } from '../fleet/contacts';
 import { checkFleet } from './fleet-actions';
 import { eligibleRouters } from '../fleet/routers';
@@ -51,6 +51,7 @@ interface HealthQuery {
 export interface ClusterHealth extends NextFacts {
   readonly policy: ClusterPolicy;
   readonly conditions: readonly Condition[];
+  readonly canSucceed: boolean;
   /** True if the next result cannot be produced or is overdue. */
   readonly isBlocked: boolean;
 }
@@ -60,8 +61,6 @@ interface Health extends Pick<Overview, 'committee' | 'epoch'> {
   readonly conditions: readonly Condition[];
   readonly clusters: readonly ClusterHealth[];
 }
-
-const isBroken = (conditions: readonly Condition[]): boolean => getVerdict(conditions) === 'broken';
 
 export interface HealthSources extends ClusterSources {
   readonly readiness: Readiness;
@@ -96,7 +95,7 @@ export function assessHealth(state: CoordinatorState, sources: HealthSources, qu
     const relevantConditions = conditions.filter(({ reason }) =>
       affectsCluster(state, sources.clusters, sources.readiness, reason, policy),
     );
-    return assessCluster(state, sources, policy, { ...query, isBlockedByFleet: isBroken(relevantConditions) });
+    return assessCluster(state, sources, policy, { ...query, fleetConditions: relevantConditions });
   });
   return { committee, epoch, conditions, clusters };
 }
@@ -136,7 +135,7 @@ function assessCluster(
   state: CoordinatorState,
   sources: ClusterSources,
   policy: ClusterPolicy,
-  { isBlockedByFleet, ...query }: HealthQuery & { readonly isBlockedByFleet: boolean },
+  { fleetConditions, ...query }: HealthQuery & { readonly fleetConditions: readonly Condition[] },
 ): ClusterHealth {
   const facts = describeNextRound(state, sources.clusters, sources.triggers, sources.waiting, policy, query);
   const { cluster, next, canStart } = facts;
@@ -146,33 +145,29 @@ function assessCluster(
   const unstored = sources.unstored.findOverdue(cluster);
   if (unstored) conditions.unshift(outcomeNotStored(unstored));
   const expectsMoreRounds = planned && !needsConversion && next && next.finishedAfter === undefined;
+  let attendance: Omit<RoundFacts, 'obstacles'> = { needed: facts.needed, routers: undefined };
   if (expectsMoreRounds) {
-    const attendance = countAttendance(
-      state,
-      sources.contacts,
-      sources.memberLiveness,
-      planned,
-      facts.needed,
-      query.nowMs,
-    );
+    const routers = describeRouters(state, sources, planned, facts, query.nowMs);
+    const needed = Math.max(facts.needed, planned.trigger.kind === 'waiting' ? planned.trigger.routers : 0);
     // Attendance is irrelevant while the policy rejects the planned round.
-    const isRejectedByPolicy = facts.budget?.refusal?.code === 'policy';
-    if (!isRejectedByPolicy) conditions.unshift(...checkAttendance(attendance, query.withParties));
+    if (facts.budget?.refusal?.code !== 'policy') attendance = { needed, routers };
     // If several clusters admit every router, only the polls show which routers belong to this one.
-    const routers = Math.max(countRouters(state.view, policy), attendance.connected);
+    const connected = routers.filter(({ presence }) => presence === 'connected').length;
     conditions.push(
-      ...checkParticipantLimit(state.view, planned.plan, routers),
+      ...checkParticipantLimit(state.view, planned.plan, Math.max(countRouters(state.view, policy), connected)),
       ...checkClosedPairs(state, planned),
       ...checkAdvancingMarks(state, planned.plan, sources.routerActivity, query.withParties, query.nowMs),
     );
-    // Report an overdue result only if its cause is unknown, because a cause has a better remedy than its symptom.
-    const hasKnownCause = isBlockedByFleet || isBroken(conditions);
-    if (!hasKnownCause) conditions.unshift(...checkOverdue(state, planned, next, canStart, query.nowMs));
   }
-  const isBlocked = isBlockedByFleet || isBroken(conditions);
+  const outlook = assessNextRound({ ...attendance, obstacles: [...fleetConditions, ...conditions] }, query.withParties);
+  // Report an overdue result only if its cause is unknown, because a cause has a better remedy than its symptom.
+  const overdue =
+    expectsMoreRounds && outlook.canSucceed ? checkOverdue(state, planned, next, canStart, query.nowMs) : [];
+  conditions.unshift(...overdue, ...outlook.conditions);
+  const isBlocked = !outlook.canSucceed || overdue.length > 0;
   // A blocked cluster waits for its remedy, and not for its schedule.
   if (!isBlocked) conditions.push(...explainWait(facts));
-  return { ...facts, policy, conditions: inCluster(cluster, conditions), isBlocked };
+  return { ...facts, policy, conditions: inCluster(cluster, conditions), canSucceed: outlook.canSucceed, isBlocked };
 }
 
 /** Collects the facts about a cluster's next round. A cluster that has no plan has no next round. */
@@ -203,28 +198,37 @@ function describeNextRound(
   };
 }
 
-/** Compares the routers that are polling with the number that the cluster's next round needs. */
-function countAttendance(
+/** Describes the routers that the cluster's next round expects. */
+function describeRouters(
   state: CoordinatorState,
-  contacts: Contacts,
-  memberLiveness: MemberLiveness,
-  { plan, trigger }: TriggeredCluster,
-  minimum: number,
+  { contacts, memberLiveness, routerActivity }: ClusterSources,
+  { plan }: TriggeredCluster,
+  { budget }: NextFacts,
   nowMs: number,
-): Attendance {
-  const routers = hasPeriods(state.view, plan)
-    ? listExpectedRouters(state, plan)
-    : eligibleRouters(state.view, plan.cluster);
-  const absent = routers.filter((router) => !contacts.isPolling(plan.cluster, router, nowMs));
-  // An absent router is missing if it is known to be disconnected. Shortly after a start, the others are still awaited.
-  const missing = new Set(absent.filter((router) => contacts.get(router, nowMs).isConnected === false));
-  return {
-    needed: Math.max(minimum, trigger.kind === 'waiting' ? trigger.routers : 0),
-    admitted: routers.length,
-    connected: routers.length - absent.length,
-    missing: [...missing],
-    awaited: memberLiveness.hasObservedFullWindow(nowMs) ? [] : absent.filter((router) => !missing.has(router)),
+): RouterState[] {
+  const { cluster } = plan;
+  const findPresence = (router: string): RouterState['presence'] => {
+    if (contacts.isPolling(cluster, router, nowMs)) return 'connected';
+    // An absent router is missing if it is known to be disconnected. Shortly after a start, the others are still awaited.
+    if (contacts.get(router, nowMs).isConnected === false) return 'missing';
+    return memberLiveness.hasObservedFullWindow(nowMs) ? 'elsewhere' : 'awaited';
   };
+  const ids = hasPeriods(state.view, plan) ? listExpectedRouters(state, plan) : eligibleRouters(state.view, cluster);
+  const routers = ids.map((router) => {
+    const decline = contacts.findDecline(state.view, cluster, router, nowMs);
+    // If the cluster's budget is spent, so is every node's, and `budget_exhausted` reports when they refill.
+    return {
+      router,
+      presence: findPresence(router),
+      decline: decline === 'budget' && budget?.refusal ? undefined : decline,
+    };
+  });
+  // The period suits enough routers, so it can cause a shortage only if some of those decline.
+  if (!routers.some(({ decline }) => decline)) return routers;
+  const marks = routerActivity.listMarks(cluster, nowMs);
+  const period = findNextPeriod(state, plan, marks);
+  const punctual = new Set(period?.routers ?? ids);
+  return routers.map((entry) => ({ ...entry, isLate: marks.has(entry.router) && !punctual.has(entry.router) }));
 }
 
 /** Returns the active epoch and the state of its members, or null if there is no such epoch. */

@@ -247,6 +247,6 @@ it('explains why no round is starting', () => {
   expect(cluster({ next: undefined, waiting: null })).toEqual([]);
   expect(cluster({ isPlanned: false, canStart: false })).toEqual(['not_planned']);
   expect(cluster({ next: undefined, canStart: false })).toEqual([]);
-  const budget = { refusal: { code: 'budget_exhausted', available_at: null }, warnings: [] } as never;
+  const budget = { refusal: { code: 'budget_exhausted', available_at: null }, rho: { open: 0 }, warnings: [] } as never;
   expect(cluster({ next: undefined, canStart: false, budget })).toEqual(['budget_exhausted']);
 });

@@ -2,7 +2,7 @@
 import { type Condition } from '@secagg/conditions';
 import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
 import { type FleetCommands } from '@secagg/host';
-import { type CoordinatorState, documentsReport, listAbsent, pastRounds } from '@secagg/protocol/internal';
+import { type CoordinatorState, documentsReport, listAbsent, pastRounds, roundKey } from '@secagg/protocol/internal';
 import { type RejectedScrapes } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
@@ -17,7 +17,7 @@ import { type RoundLister, type ServedSignals } from '../results/results';
 import { describeRegressions } from './regression-overview';
 import { type RuntimeState } from '../state/runtime-state';
 import { withPeriodMinimum } from '../planning/periods';
-import { checkConsent, checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
+import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkCommitteeSize } from './committee-size';
 import { type Contacts, listNodes } from '../fleet/contacts';
 import { listFirstSteps } from './first-result';
@@ -25,7 +25,7 @@ import { checkFirstSteps } from './first-steps';
 import { assessHealth, type ClusterHealth, type HealthSources } from './health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { checkEvidence } from './recent-evidence';
-import { checkRoundAttendance } from '../fleet/round-attendance';
+import { checkRoundAttendance, explainAbsences, findAbsences } from '../fleet/round-attendance';
 import { eligibleRouters, listRosterRouters } from '../fleet/routers';
 
 /** Two rounds cover both the latest round and the last finished round. */
@@ -69,7 +69,10 @@ export async function buildOverview(
   const contacts = listNodes(view).map((party) => {
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
     const version = roster.has(party) ? (sources.routerActivity.get(party).version ?? null) : undefined;
-    return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null, version };
+    const declines = view.policy.clusters
+      .map(({ cluster }) => sources.contacts.findDecline(view, cluster, party, nowMs))
+      .find((decline) => decline !== undefined);
+    return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null, declines, version };
   });
   const { executable } = sources.commands;
   return {
@@ -136,7 +139,7 @@ interface ClusterOverviewSources {
 async function describeCluster(
   state: CoordinatorState,
   sources: ClusterOverviewSources,
-  { policy, budget, next, waiting, needed, canStart, isBlocked, conditions }: ClusterHealth,
+  { policy, budget, next, waiting, needed, canStart, canSucceed, isBlocked, conditions }: ClusterHealth,
   withParties: boolean,
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; conditions: Condition[] }> {
@@ -154,14 +157,17 @@ async function describeCluster(
   const routers = eligible.length;
   const failing = findFailingRound(state, cluster);
   const absent = failing ?? (aborted?.absent && { round: ended, ...aborted.absent });
+  const attendance = await sources.rounds.readAttendance(cluster);
+  const live = failing && state.rounds.get(roundKey(cluster, failing.round));
   const findings = {
+    absences: live ? explainAbsences(live, sources, nowMs) : findAbsences(attendance, ended),
     invalidSenders: listInvalidSenders(state, cluster),
     declined,
     excuse: findExcuse(planned),
     failingRound: failing?.round,
     absent: withParties ? absent : undefined,
   };
-  const absences = checkRoundAttendance(await sources.rounds.readAttendance(cluster), {
+  const absences = checkRoundAttendance(attendance, {
     eligible,
     explained: findings.invalidSenders,
     isConnected: (router) => sources.contacts.get(router, nowMs).isConnected === true,
@@ -178,6 +184,7 @@ async function describeCluster(
       waiting,
       needed,
       can_start: canStart,
+      can_succeed: canSucceed,
       latest: rounds[0] ?? null,
       published: published ?? null,
       first_steps: listFirstSteps({
@@ -194,7 +201,6 @@ async function describeCluster(
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
     conditions: inCluster(cluster, [
-      ...checkConsent(sources.routerActivity.listAwaitingConsent(cluster, nowMs), { eligible, needed, withParties }),
       ...listClusterFindings({ cluster, rounds, budget, ...findings }),
       ...conditions,
       ...absences,

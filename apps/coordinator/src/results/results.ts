@@ -14,6 +14,7 @@ import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { getRoundStatus } from '../state/live-rounds';
+import { findAbsences } from '../fleet/round-attendance';
 import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];
@@ -53,11 +54,15 @@ export class RoundLister {
     return { round, phase, finished_at: null, contributions, has_progress: true, advice: null, result: null };
   }
 
+  /** The records must belong to one cluster. */
   async listRecords(records: readonly FinishedRound[]): Promise<ListedRound[]> {
     const listed: ListedRound[] = [];
+    const aborted = records.find(({ phase }) => phase === 'aborted');
+    const attendance = aborted && (await this.readAttendance(aborted.cluster));
     // Read sequentially, because signals may be large.
     for (const record of records) {
       const { round, phase, contributions, finishedAtMs } = record;
+      const absences = attendance && findAbsences(attendance, round);
       const result = phase === 'published' ? await this.getResult(record) : null;
       listed.push({
         round,
@@ -65,7 +70,7 @@ export class RoundLister {
         finished_at: new Date(finishedAtMs).toISOString(),
         contributions,
         has_progress: this.runtime.journal.state.rounds.has(record.key),
-        advice: roundAdvice({ phase, result }, getAbortReason(record)),
+        advice: roundAdvice({ phase, result, absences }, getAbortReason(record)),
         result,
       });
     }

@@ -1,7 +1,8 @@
 /** Explains a round that produced no usable result. */
-import { type Condition, type ConditionType } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions';
 import { type ListedRound } from '@secagg/coordinator-api';
 import { type AbortReason } from '@secagg/schema';
+import { type KnownAbsences } from '../store/attendance-store';
 import { summarise } from '../conditions/render';
 import {
   allWithheld,
@@ -14,13 +15,14 @@ import {
   undecided,
 } from '../conditions/round-conditions';
 
-type Outcome = Pick<ListedRound, 'phase' | 'result'>;
+type Outcome = Pick<ListedRound, 'phase' | 'result'> & { readonly absences?: KnownAbsences | undefined };
 
-const ABORTS: Readonly<Record<AbortReason, ConditionType<void>>> = {
-  insufficient_participants: insufficientParticipants,
-  policy: modeRemoved,
-  no_valid_proposal: noValidProposal,
-  coordinator_restored: coordinatorRestored,
+const ABORTS: Readonly<Record<AbortReason, (absences?: KnownAbsences) => Condition>> = {
+  insufficient_participants: (absences) =>
+    insufficientParticipants({ declined: absences?.declined.length ?? 0, wasHopeless: absences?.wasHopeless ?? false }),
+  policy: () => modeRemoved(),
+  no_valid_proposal: () => noValidProposal(),
+  coordinator_restored: () => coordinatorRestored(),
 };
 
 /**
@@ -28,14 +30,14 @@ const ABORTS: Readonly<Record<AbortReason, ConditionType<void>>> = {
  * @param abortReason The reason code that the committee signed, if it aborted the round.
  */
 export function explainRound(
-  { phase, result }: Outcome,
+  { phase, result, absences }: Outcome,
   abortReason: string | null,
   excuse?: Excuse,
 ): Condition | undefined {
   if (result?.implausible === true) return implausible();
   if (result?.keys === 0) return allWithheld({ isClosed: Boolean(result.closed), excuse });
   if (phase === 'undecided') return undecided();
-  return abortReason !== null && abortReason in ABORTS ? ABORTS[abortReason as AbortReason]() : undefined;
+  return abortReason !== null && abortReason in ABORTS ? ABORTS[abortReason as AbortReason](absences) : undefined;
 }
 
 export function roundAdvice(outcome: Outcome, abortReason: string | null): ListedRound['advice'] {

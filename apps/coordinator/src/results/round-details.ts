@@ -2,14 +2,16 @@
 import { type ListedRound, type RoundDetails } from '@secagg/coordinator-api';
 import { roundKey, type RoundState } from '@secagg/protocol/internal';
 import { type ClusterHash, type RoundNumber, SecaggError } from '@secagg/schema';
+import { explainAbsences, findAbsences, type PollRecords } from '../fleet/round-attendance';
+import { type KnownAbsences } from '../store/attendance-store';
 import { type RuntimeState } from '../state/runtime-state';
 import { type RoundLister } from './results';
 import { roundAdvice } from './round-advice';
-import { describeParticipation, hideNames } from './round-participation';
+import { describeParticipation, hideNames, toParties } from './round-participation';
 
-interface Sources {
+interface Sources extends PollRecords {
   readonly finisher: { waitUntilWritten(key: string): Promise<void> };
-  readonly rounds: Pick<RoundLister, 'list' | 'describeLive'>;
+  readonly rounds: Pick<RoundLister, 'list' | 'describeLive' | 'readAttendance'>;
 }
 
 interface Query {
@@ -20,15 +22,16 @@ interface Query {
 }
 
 /** The committee can take minutes to sign an abort, but its cause is already known. */
-const explainLive = ({ phase, abortReason }: RoundState): ListedRound['advice'] =>
-  roundAdvice({ phase, result: null }, abortReason ?? null);
+const explainLive = ({ phase, abortReason }: RoundState, absences: KnownAbsences | undefined): ListedRound['advice'] =>
+  roundAdvice({ phase, result: null, absences }, abortReason ?? null);
 
 /** @throws SecaggError `no_round` if the round does not exist or has expired, or `unavailable` until it is stored */
 export async function buildRoundDetails(
-  { journal, store }: Pick<RuntimeState, 'journal' | 'store'>,
-  { finisher, rounds }: Sources,
+  { journal, store, now }: Pick<RuntimeState, 'journal' | 'store' | 'now'>,
+  sources: Sources,
   { cluster, round, withParties }: Query,
 ): Promise<RoundDetails> {
+  const { finisher, rounds } = sources;
   const key = roundKey(cluster, round);
   await finisher.waitUntilWritten(key);
   const live = journal.state.rounds.get(key);
@@ -36,14 +39,22 @@ export async function buildRoundDetails(
   // A round that has just finished may have no record yet.
   const listed = found?.round === round ? found : live && (await rounds.describeLive(live));
   if (!listed) throw new SecaggError('no_round', `cluster ${cluster} has no round ${round}`, { round });
-  const participation = live
+  const recorded = live
     ? listed.phase !== 'collecting' && describeParticipation(journal.state, live)
     : await store.participation.read(key);
+  const absences =
+    live?.phase === 'aborting'
+      ? explainAbsences(live, sources, now())
+      : findAbsences(await rounds.readAttendance(cluster), round);
+  const participation = recorded && {
+    ...recorded,
+    ...(absences?.declined.length ? { declined: toParties(absences.declined) } : {}),
+  };
   const isDecided = listed.phase === 'published' || listed.phase === 'aborted';
   return {
     ...listed,
     cluster,
-    advice: listed.advice ?? (live && listed.phase !== 'published' ? explainLive(live) : null),
+    advice: listed.advice ?? (live && listed.phase !== 'published' ? explainLive(live, absences) : null),
     participation: participation ? (withParties ? participation : hideNames(participation)) : null,
     has_transcript: isDecided && (listed.finished_at === null || (await store.transcripts.has(key))),
   };

@@ -9,7 +9,7 @@ type Parties = RoundParticipation['contributed'];
 /** Limits the size of a large fleet's records, which are retained for a year. */
 const MAX_NAMES = 1000;
 
-const toParties = (ids: readonly string[]): Parties => ({
+export const toParties = (ids: readonly string[]): Parties => ({
   count: ids.length,
   names: ids.toSorted().slice(0, MAX_NAMES),
 });
@@ -53,12 +53,13 @@ export function describeParticipation(state: CoordinatorState, round: RoundState
 
 /** Retains only the counts, for a caller that may not see which parties are present and which are missing. */
 export function hideNames(participation: RoundParticipation): RoundParticipation {
-  const { needed, contributed, missing, excluded, unresponsive, attested } = participation;
+  const { needed, contributed, missing, declined, excluded, unresponsive, attested } = participation;
   const hide = ({ count }: Parties): Parties => ({ count, names: null });
   return {
     needed,
     contributed: hide(contributed),
     missing: missing && hide(missing),
+    ...(declined && { declined: hide(declined) }),
     excluded: excluded.map((entry) => ({ reason: entry.reason, ...hide(entry) })),
     unresponsive: hide(unresponsive),
     attested: hide(attested),

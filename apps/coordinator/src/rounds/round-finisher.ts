@@ -21,7 +21,7 @@ import {
 } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { addBounds, decisionMessage, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
-import { addRound, type PollRecords } from '../fleet/round-attendance';
+import { addAbsences, addRound, explainAbsences, type PollRecords } from '../fleet/round-attendance';
 import { encodeSummary } from '../results/round-summaries';
 import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
@@ -131,7 +131,11 @@ export class RoundFinisher {
     const { journal, store, now } = this.runtime;
     const record = createRecord(key, round, now());
     const { output, result } = deriveOutcome(journal.state, key, round);
-    const addAttendance = result && ((before: AttendanceHistory) => addRound(before, round, this.polls, now()));
+    const addAttendance = (before: AttendanceHistory): AttendanceHistory =>
+      addAbsences(
+        result ? addRound(before, round, this.polls, now()) : before,
+        explainAbsences(round, this.polls, now()),
+      );
     await store.finishRound(record, output && { ...output, addAttendance });
     // Wake the committee members, who can now attest the round.
     if (this.stalled.delete(key)) this.runtime.changes.notify('record');

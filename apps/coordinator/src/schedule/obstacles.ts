@@ -47,8 +47,13 @@ export function listObstacles({ cluster, isPlanned, budget, next, scheduleProble
   const found: Condition[] = [];
   if (budget?.refusal) {
     const { code, available_at: availableAt } = budget.refusal;
-    const isRoundDue = next?.waitsFor?.has('budget') === true;
-    found.push({ ...budgetExhausted({ isSpent: code === 'budget_exhausted', availableAt, isRoundDue }), reason: code });
+    // A round in progress is charged at its worst case, and may still return enough for the next one.
+    const isFinal = code === 'budget_exhausted' && availableAt === null && budget.rho.open === 0;
+    const blocksRound = isFinal || next?.waitsFor?.has('budget') === true;
+    found.push({
+      ...budgetExhausted({ isSpent: code === 'budget_exhausted', availableAt, blocksRound }),
+      reason: code,
+    });
   }
   found.push(...scheduleProblems);
   if (budget?.outlook?.runs_out && !budget.refusal) found.push(budgetEnds({ date: budget.outlook.runs_out }));

@@ -11,10 +11,20 @@ export interface RouterHistory {
   readonly attendance: readonly (RoundAttendance | null)[];
 }
 
+/** The known reasons why a finished round lacks routers. */
+export interface KnownAbsences {
+  readonly round: number;
+  readonly declined: readonly string[];
+  /** True if the routers that declined or were offline left too few, so that no deadline could have saved the round. */
+  readonly wasHopeless: boolean;
+}
+
 export interface AttendanceHistory {
   /** The latest published rounds, oldest first. */
   readonly rounds: readonly number[];
   readonly routers: readonly RouterHistory[];
+  /** The latest rounds that have such reasons, including aborted rounds. */
+  readonly absences?: readonly KnownAbsences[] | undefined;
 }
 
 export type UpdateAttendance = (before: AttendanceHistory) => AttendanceHistory;

@@ -1,9 +1,13 @@
 /** Stores the nodes' last contacts. They are only shown to operators, so they are not part of the journal. */
+import { type Decline } from '@secagg/conditions';
 import { type Kysely } from 'kysely';
 import { type Tables } from './tables';
 
-/** The node's last signed poll, and when it was last found to be missing. A time of 0 means never. */
-export type StoredContact = readonly [party: string, signedMs: number, missedMs: number];
+/**
+ * The node's last signed poll, when it was last found to be missing, and why that poll declined rounds. A time of 0
+ * means never.
+ */
+export type StoredContact = readonly [party: string, signedMs: number, missedMs: number, decline?: Decline];
 
 export class ContactStore {
   constructor(

@@ -39,7 +39,7 @@ export interface RoundOutput extends TranscriptOutline {
   readonly isEmpty?: boolean;
   /** The round's input to the regression report. */
   readonly summary?: string;
-  /** Adds a published round to its cluster's attendance. */
+  /** Adds the round to its cluster's attendance. */
   readonly addAttendance?: UpdateAttendance;
 }
 

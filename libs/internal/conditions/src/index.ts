@@ -7,7 +7,8 @@ export {
   type Remedy,
   type Severity,
 } from './condition';
+export { type Decline, describeDecline } from './declines';
 export { arrangeProblems, isRouting, listAccountLines } from './layout';
 export { formatAction, listProblems, type Problem, type Reader, renderCondition } from './render';
 export { listRoundFacts } from './round-facts';
-export { getVerdict, type Verdict } from './verdict';
+export { findCaveat, getVerdict, listBlockingProblems, type Verdict } from './verdict';

@@ -10,6 +10,8 @@ interface Participation {
   readonly needed: number;
   readonly contributed: Parties;
   readonly missing: Parties | null;
+  /** The missing routers that declined the round. */
+  readonly declined?: Parties | undefined;
   readonly excluded: readonly (Parties & { readonly reason: string })[];
   readonly unresponsive: Parties;
   readonly attested: Parties;
@@ -60,15 +62,21 @@ function describeAttestations({ attested, attestations_needed: needed }: Partici
     : `not by enough members, so nodes must check the transcript themselves; recomputed by ${members}`;
 }
 
+const subtract = (all: Parties, { count, names }: Parties): Parties => ({
+  count: all.count - count,
+  names: all.names && all.names.filter((name) => !names?.includes(name)),
+});
+
 function describeParticipation(round: Round, participation: Participation): RoundFact[] {
-  const { needed, contributed, missing, excluded, unresponsive } = participation;
+  const { needed, contributed, missing, declined, excluded, unresponsive } = participation;
   const exclusions = excluded.map((entry) => formatParties(entry, 'router', EXCLUSIONS[entry.reason] ?? entry.reason));
   return [
     { name: 'Contributed', text: formatParties(contributed, 'router', `${needed} needed`) },
+    ...(declined ? [{ name: 'Declined', text: formatParties(declined, 'router') }] : []),
     {
       name: 'Missing',
       text: missing
-        ? formatIfAny(missing, 'router')
+        ? formatIfAny(declined ? subtract(missing, declined) : missing, 'router')
         : "unknown, because the policy does not list the cluster's routers",
     },
     { name: 'Excluded', text: exclusions.join('; ') || 'none' },

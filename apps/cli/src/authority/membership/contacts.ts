@@ -1,5 +1,6 @@
 /** Shows the operator which nodes are running, and which have yet to join. */
 import { type Overview } from '@secagg/client';
+import { describeDecline } from '@secagg/conditions';
 import { listOpenInvitations } from './invitations';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 
@@ -9,14 +10,17 @@ const MAX_CONTACTS_SHOWN = 20;
 
 export const formatMinute = (time: string): string => `${time.slice(0, 16).replace('T', ' ')} UTC`;
 
-export function describeContact({ in_contact: isConnected, last_seen: lastSeen }: Contact): string {
+export function describeContact({ in_contact: isConnected, last_seen: lastSeen, declines }: Contact): string {
   const state = isConnected === null ? 'not connected yet' : isConnected ? 'connected' : 'missing';
-  return `${state}, ${lastSeen === null ? 'no known contact' : `last contact ${formatMinute(lastSeen)}`}`;
+  const decline = declines === undefined ? '' : `; declines rounds, because ${describeDecline(declines)}`;
+  return `${state}, ${lastSeen === null ? 'no known contact' : `last contact ${formatMinute(lastSeen)}`}${decline}`;
 }
 
-/** Lists the missing nodes first. */
+const rank = ({ in_contact: isConnected, declines }: Contact): number => (isConnected ? (declines ? 1 : 2) : 0);
+
+/** Lists the missing nodes first, and then those that decline rounds. */
 export function formatContacts({ contacts = [] }: Overview): string[] {
-  const shown = [...contacts].sort((a, b) => Number(a.in_contact) - Number(b.in_contact)).slice(0, MAX_CONTACTS_SHOWN);
+  const shown = [...contacts].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_CONTACTS_SHOWN);
   const width = Math.max(...shown.map(({ party }) => party.length));
   const omitted = contacts.length - shown.length;
   return [

@@ -16,6 +16,9 @@ const participationSchema = z.looseObject({
   missing: partiesSchema
     .nullable()
     .describe('the other routers of the cluster; null if the policy does not show which routers belong to it'),
+  declined: partiesSchema
+    .optional()
+    .describe('the missing routers whose nodes were declining rounds; absent if none is known, and for old rounds'),
   excluded: z
     .array(partiesSchema.extend({ reason: z.string().describe('unusable, group_too_small or invalid_input') }))
     .describe('one entry for each reason that applies'),
