@@ -63,7 +63,7 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     fleet.clock.advanceTo(Date.parse((await fleet.client.overview()).clusters[0].next as string));
     await fleet.finishRound(await fleet.waitForRound());
     expect(await findWarning('router-0')).toMatchObject({
-      severity: 'due',
+      severity: 'broken',
       detail: expect.stringContaining('next round'),
     });
   });

@@ -12,6 +12,7 @@ export const TASKS = {
     name: 'accepted_terms',
     impact: 'after a restart, this node may forget that a policy had stronger terms',
   },
+  rejectedRounds: { name: 'rejected_rounds', impact: 'the status cannot explain why this node missed a round' },
   participation: { name: 'participation', impact: 'this node cannot complete a round' },
   results: {
     name: 'round_results',

@@ -1,6 +1,6 @@
 /** The sentences that describe a node's state and its part in recent rounds. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { getVerdict } from '@secagg/conditions';
+import { findCaveat, listBlockingProblems } from '@secagg/conditions';
 import { formatDuration } from '@secagg/schema/internal';
 
 type Participations = readonly Pick<RouterNodeStatus['participations'][number], 'round' | 'state'>[];
@@ -30,12 +30,18 @@ export function chooseSummaries({
   due = [],
 }: RouterNodeStatus): typeof STANDALONE_SUMMARIES {
   if (standalone) return STANDALONE_SUMMARIES;
-  const isAtFault = getVerdict(due.filter(({ reason }) => reason !== 'result_overdue')) === 'broken';
+  const isAtFault = listBlockingProblems(due).length > 0;
   return {
     good: describeHealthyMember(participations),
     due: 'This node needs attention',
     bad: isAtFault ? 'This node cannot participate in rounds' : "The fleet's result is overdue",
   };
+}
+
+/** Returns the headline that replaces the good news, if the node may not be receiving its gateway's reports. */
+export function describeCaveat({ due = [] }: Pick<RouterNodeStatus, 'due'>): string | undefined {
+  const caveat = findCaveat(due);
+  return caveat && `This node ${caveat}`;
 }
 
 /** Returns an empty string in the usual case, in which the fleet's latest result includes the node. */

@@ -26,7 +26,7 @@ import { DecisionsPanel, HealthPanel } from './features/routing-panels';
 import { SavingsPanel } from './features/savings-panel';
 import { TrafficPanel } from './features/traffic-panel';
 import { FleetPanels, SLOW_POLL_MS } from './fleet-panels';
-import { chooseSummaries, describeMembership, describeSchedule } from './headline-wording';
+import { chooseSummaries, describeCaveat, describeMembership, describeSchedule } from './headline-wording';
 import { OwnComparisonTable } from './own-comparison';
 import { OwnValuesPanel } from './own-values-panel';
 import './features/features.css';
@@ -61,7 +61,12 @@ export function RouterPage({ session, onLogOut, onExpired, onToggleZone }: PageP
   const { leading, notes } = arrangeProblems(status ? listDueItems(status, !session.needs_login) : [], status);
   const leadsWithStatus = leading.length > 0 || problem !== undefined;
   const headline = status && (
-    <Verdict words={chooseSummaries(status)} due={leading} isAway={problem !== undefined}>
+    <Verdict
+      words={chooseSummaries(status)}
+      waiting={describeCaveat(status)}
+      due={leading}
+      isAway={problem !== undefined}
+    >
       {listAccountLines(status).map((line) => (
         <p key={line} class="since account">
           {renderInlineCode(line)}

@@ -44,7 +44,7 @@ export const budgetEnds = defineCondition<EndingBudget>({
   summary:
     "The node's own privacy budget [will block a round](rounds.md#the-budget-forecast) within seven days. This is " +
     'a note unless it blocks the next round.',
-  severity: ({ blockedUntilMs }) => (blockedUntilMs === undefined ? 'note' : 'due'),
+  severity: ({ blockedUntilMs }) => (blockedUntilMs === undefined ? 'note' : 'broken'),
   detail: describeEnd,
   remedies: adviseOnEnd,
 });

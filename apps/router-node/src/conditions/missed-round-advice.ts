@@ -8,6 +8,8 @@ export interface MissedRound {
   readonly round: number;
   /** `absent` means that the node has no record of the round's announcement. */
   readonly cause: 'rejected' | 'left_out' | 'absent' | 'unusable' | 'group_too_small' | 'receipt_not_honoured';
+  /** Why the node did not join the round. */
+  readonly rejection?: { readonly check: string | undefined; readonly problem: string } | undefined;
   /** The unsigned response with which the delivery of the contribution last failed. */
   readonly deliveryError?: Pick<SecaggError, 'code' | 'details'> | undefined;
 }
@@ -19,7 +21,7 @@ export function adviseOnMissedRound(missed: MissedRound | undefined): Remedy {
   const round = missed ? `round ${missed.round}` : 'the round';
   switch (missed?.cause ?? 'absent') {
     case 'rejected':
-      return toOwner(`see the reason for which the node did not join ${round}, in this status`);
+      return adviseOnRejection(round, missed?.rejection);
     case 'absent':
       return toOwner(`check in its log whether the node was stopped, disconnected or failing during ${round}`);
     case 'receipt_not_honoured':
@@ -31,6 +33,14 @@ export function adviseOnMissedRound(missed: MissedRound | undefined): Remedy {
     case 'left_out':
       return adviseOnDelivery(round, missed?.deliveryError);
   }
+}
+
+function adviseOnRejection(round: string, rejection: MissedRound['rejection']): Remedy {
+  if (rejection?.check === 'limits.accepted_terms')
+    return toOwner(
+      `consent to weaker terms before their first round; the node declined ${round}, because you had not consented at the time`,
+    );
+  return toOwner(`if the cause remains, correct it; the node did not join ${round}: ${rejection?.problem}`);
 }
 
 function adviseOnDelivery(round: string, error: MissedRound['deliveryError']): Remedy {

@@ -9,7 +9,7 @@ export interface UnacceptedPolicy {
   readonly weaker: readonly WeakerTerm[] | null;
 }
 
-export const termsWeakened = defineCondition<UnacceptedPolicy>({
+export const termsWeakened = defineCondition<UnacceptedPolicy & { readonly deadline?: string | undefined }>({
   reason: 'terms_weakened',
   summary:
     'The policy is weaker than the terms that you have accepted, or their record is damaged. The node declines every ' +
@@ -21,10 +21,10 @@ export const termsWeakened = defineCondition<UnacceptedPolicy>({
     (weaker
       ? `version ${version} of the policy is weaker than you accepted: ${weaker.map(({ change }) => change).join('; ')}`
       : `its record of the terms that you accepted is damaged, so version ${version} of the policy may be weaker`),
-  remedies: ({ version, weaker }) => [
+  remedies: ({ version, weaker, deadline }) => [
     {
       actor: 'node_owner',
-      text: `if you accept these terms, run this command on the node's machine, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
+      text: `if you accept these terms, run this command on the node's machine${deadline ? ` before the round at ${deadline}` : ''}, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
       command: ['privacy', 'accept', String(version)],
     },
     ...(weaker

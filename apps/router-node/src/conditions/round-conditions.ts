@@ -11,6 +11,8 @@ interface SpentBudget {
   readonly windowDays: number | null | undefined;
   /** When the node was last restored from a backup. */
   readonly restoredAtMs: number | undefined;
+  /** False if the budget refills before the next round. */
+  readonly blocksRound: boolean;
 }
 
 /** The remaining budget does not cover a vector round. */
@@ -55,7 +57,7 @@ export const budgetExhausted = defineCondition<SpentBudget | InsufficientBudget>
   summary:
     'The node has no privacy budget left, for example [after a restore](../guide/recover.md#restore-a-node), or ' +
     "its or the cluster's budget cannot cover another vector round.",
-  severity: 'due',
+  severity: (facts) => ('blocksRound' in facts && facts.blocksRound ? 'broken' : 'due'),
   detail: (facts) =>
     'isClusterWide' in facts
       ? describeInsufficientBudget(facts)
@@ -125,7 +127,7 @@ export const resultOverdue = defineCondition<{ hasResult: boolean }>({
 export const quarantined = defineCondition<{ untilRound: number }>({
   reason: 'quarantined',
   summary: 'The node sent an invalid input, and the policy has a quarantine.',
-  severity: 'due',
+  severity: 'broken',
   detail: ({ untilRound }) => `the coordinator has quarantined this node until round ${untilRound}`,
   remedies: () => [
     {

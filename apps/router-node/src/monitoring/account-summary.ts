@@ -3,17 +3,10 @@ import { type RouterNodeStatus as Status } from '@secagg/client';
 import { formatMinute } from '../rounds/result-schedule';
 import { countOutcomes, LOSSES, type Outcome } from '../store/observations/claims/outcomes';
 import { formatOutcomes, formatRequests, getPredicate } from '../conditions/outcome-phrases';
+import { type Outlook } from './next-round';
 import { type AccountReport, type ReportedPeriod } from '../worker/account/account';
 
 type Account = NonNullable<Status['account']>;
-
-/** The expectations for the next round. */
-export interface Outlook {
-  /** Undefined if the time is unknown or has passed. */
-  readonly nextRoundMs: number | undefined;
-  /** A clause that explains why the round may not count the waiting requests. */
-  readonly obstacle: string | undefined;
-}
 
 /** The reports that did not become requests. */
 interface OtherReports {
@@ -25,18 +18,18 @@ interface OtherReports {
 
 export function renderAccount(
   { current, finished, attempts }: AccountReport,
-  { nextRoundMs, obstacle }: Outlook,
+  outlook: Outlook,
   { isRejecting, hasSkipped }: OtherReports = {},
 ): Account {
-  const round = nextRoundMs === undefined ? undefined : `the round at ${formatMinute(nextRoundMs)}`;
-  const warning = obstacle && current.outcomes.waiting ? ` However, ${obstacle}.` : '';
+  const { awaited, caveat } = describeWait(outlook);
+  const warning = current.outcomes.waiting ? caveat : '';
   const rejection = isRejecting ? " The node rejected the gateway's latest batch." : '';
   const empty = isRejecting || hasSkipped ? 'No accepted requests.' : 'No requests.';
   return {
     current: {
       ...renderPeriod(current, empty),
       until: null,
-      summary: summarise(current, round, empty) + warning + rejection,
+      summary: summarise(current, awaited, empty) + warning + rejection,
     },
     periods: finished.map((period) => renderPeriod(period, empty)),
     ...(attempts.length > 0 && { carried: renderAttempts(attempts) }),
@@ -59,6 +52,17 @@ function renderAttempts(attempts: AccountReport['attempts']): NonNullable<Accoun
     })),
     summary: `${subject}${attempts.length > 1 ? ':' : ''}${times.join(';')}.`,
   };
+}
+
+/** Returns what the requests wait for, and a sentence that qualifies it. */
+function describeWait({ nextRoundMs, obstacle, needsConsent }: Outlook): {
+  awaited: string | undefined;
+  caveat: string;
+} {
+  const round = nextRoundMs === undefined ? undefined : `the round at ${formatMinute(nextRoundMs)}`;
+  if (!needsConsent) return { awaited: round, caveat: obstacle ? ` However, ${obstacle}.` : '' };
+  const caveat = ` The deadline is ${round ?? 'the next round'}: if it is published without this node, the waiting requests are lost.`;
+  return { awaited: 'your consent', caveat };
 }
 
 function renderPeriod(period: ReportedPeriod, empty: string): Account['current'] {

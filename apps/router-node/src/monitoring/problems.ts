@@ -19,7 +19,13 @@ import { listSymptoms } from './symptoms';
 import { type AccountReport } from '../worker/account/account';
 import { checkForgottenRounds } from '../rounds/forgotten-rounds';
 import { type Participant } from '../rounds/participant';
-import { checkResults, readScheduleFacts, type ResultSchedule, type ScheduleSources } from '../rounds/result-schedule';
+import {
+  checkResults,
+  findUpcomingRound,
+  readScheduleFacts,
+  type ResultSchedule,
+  type ScheduleSources,
+} from '../rounds/result-schedule';
 import { getRouterState } from '../rounds/router-state';
 import { type StoreStatus } from '../worker/messages';
 import { checkBudgetMode } from '../conditions/budget-mode';
@@ -95,7 +101,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     // A wrong clock can make the fleet's documents appear to be expired, so show it first.
     ...(state ? checkClock(router.contact, state.view.policy.clock_tolerance_ms) : []),
     ...router.consent.listConditions(state?.view),
-    ...router.terms.listConditions(),
+    ...router.terms.listConditions(findUpcomingRound(status)),
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
     ...router.tasks.listConditions('node_owner'),
@@ -112,10 +118,11 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
       batch: router.rejectedBatches.findSince(findings.account?.lastArrivalMs ?? null),
       badTokenAtMs: router.rejectedBatches.badTokenAtMs,
       findDeliveryError: (round) => router.network.findFailedAttempt(round),
+      findRejection: (round) => router.store.rejectedRounds.find(config.cluster, round),
     }),
     ...checkPeriods(status),
     ...checkReports(status),
-    ...(status.account ? checkScores(held) : []),
+    ...(findings.account ? checkScores(held) : []),
     ...findings.warnings.map(annotateWarning),
     ...findings.signalNotes,
     ...checkResults(status),
@@ -149,7 +156,9 @@ function checkBudget(
   restoredAtMs: number | undefined,
 ): Condition[] {
   if (!privacy || privacy.remaining_rho > 0) return budgetForecast.listConditions();
-  return [budgetExhausted({ windowDays: privacy.window_days, restoredAtMs })];
+  return [
+    budgetExhausted({ windowDays: privacy.window_days, restoredAtMs, blocksRound: budgetForecast.blocksNextRound() }),
+  ];
 }
 
 function checkClock(contact: CoordinatorContact, toleranceMs: number): Condition[] {

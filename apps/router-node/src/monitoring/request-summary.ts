@@ -14,9 +14,9 @@ const CAUSES = {
   signal: "the limits on signals (see this node's problems)",
 };
 
-type Facts = Partial<
-  Pick<Status, 'last_refusal' | 'names' | 'not_ready' | 'periods' | 'privacy' | 'quarantine' | 'reports' | 'signals'>
-> & {
+type Facts = Partial<Pick<Status, 'names' | 'reports' | 'signals'>> & {
+  /** A clause that explains why the next round may not count the requests. */
+  readonly obstacle?: string | undefined;
   /** Whether the node is new, and the fleet's current period began before it joined. */
   readonly hasJoinedLate?: boolean;
 };
@@ -41,7 +41,7 @@ export function summariseRequests(forecast: Forecast, facts: Facts): Status['req
   const sentences = [`This node received ${formatCount(received)} ${received === 1 ? 'request' : 'requests'} ${span}.`];
   if (received > 0) {
     if (!hasTerms) sentences.push("It does not know the fleet's models yet.");
-    else sentences.push(describeOutlook(forecast, facts, counted));
+    else sentences.push(describeOutlook(facts, counted));
   }
   if (facts.hasJoinedLate)
     sentences.push("It joined during the fleet's current period, so its first round comes later, after a full period.");
@@ -69,19 +69,6 @@ export function summariseRequests(forecast: Forecast, facts: Facts): Status['req
   };
 }
 
-function describeOutlook(forecast: Forecast, facts: Facts, counted: number): string {
-  const obstacle = findObstacle(forecast, facts);
+function describeOutlook({ obstacle }: Facts, counted: number): string {
   return `${formatCount(counted)} ${obstacle ? `would count, but ${obstacle}` : getPredicate('waiting', counted)}.`;
-}
-
-/** Returns a clause that explains why the node may not take part in the next round, if it knows a reason. */
-export function findObstacle({ isPartial }: Forecast, facts: Facts): string | undefined {
-  const { not_ready: notReady = [], last_refusal: rejection, periods, privacy, quarantine } = facts;
-  if (notReady.length > 0 || periods?.is_retention_too_short) return 'the node cannot take part in rounds';
-  if ((privacy && privacy.remaining_rho <= 0) || rejection?.code === 'budget_exhausted')
-    return 'the node skips rounds while its privacy budget is exhausted';
-  if (quarantine) return `the node is quarantined until round ${quarantine.until_round}`;
-  if (facts.hasJoinedLate) return 'the node expects to skip the next round, whose period began before it started';
-  if (isPartial) return "the fleet's period began earlier, so the node may have to skip one round";
-  return undefined;
 }

@@ -18,6 +18,7 @@ import {
   storeLost,
   tokenRejected,
 } from '../conditions/symptom-conditions';
+import { isDecline, type RoundRejection } from '../store/router/rejected-rounds';
 import { type AccountReport } from '../worker/account/account';
 
 const MIN_LOST = 20;
@@ -26,16 +27,16 @@ const MIN_LOST_SHARE = 0.25;
 /** After this time, a change of model is presumably deliberate, and matters only if it affects most requests. */
 const RENAMING_DUE_MS = 7 * DAY_MS;
 
-type Rounds = Pick<Status, 'participations' | 'last_refusal' | 'periods'> &
-  Partial<Pick<Status, 'receipts_not_honoured'>>;
+type Rounds = Pick<Status, 'participations' | 'periods'> & Partial<Pick<Status, 'receipts_not_honoured'>>;
 type Schedule = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound' | 'nowMs'>;
 
-/** The failures that the node remembers only until it restarts. */
+/** The node remembers these failures only until it restarts, except for the rejected rounds. */
 interface Failures {
   /** The latest rejected batch, if no request has been accepted since. */
   readonly batch?: RejectedBatch | undefined;
   readonly badTokenAtMs?: number | undefined;
   readonly findDeliveryError?: (round: number) => MissedRound['deliveryError'];
+  readonly findRejection?: (round: number) => RoundRejection | undefined;
 }
 
 export function listSymptoms(
@@ -73,19 +74,32 @@ function checkLosses({ recent, finished, absences }: AccountReport, rounds: Roun
   const contributed = countOutcomes(recent, ['published', 'carried', 'encrypted']);
   if (lost < MIN_LOST || lost < MIN_LOST_SHARE * (lost + contributed)) return [];
   const round = finished.find(({ outcomes }) => outcomes.missed_round)?.round;
+  const rejection = round ? failures.findRejection?.(round) : undefined;
   const missed = round
-    ? { round, cause: findCause(round, rounds, absences), deliveryError: failures.findDeliveryError?.(round) }
+    ? {
+        round,
+        cause: findCause(round, rounds, absences, rejection),
+        rejection,
+        deliveryError: failures.findDeliveryError?.(round),
+      }
     : undefined;
   return [requestsLost({ losses, missed, isRetentionTooShort: rounds.periods?.is_retention_too_short === true })];
 }
 
-function findCause(missedRound: number, rounds: Rounds, absences: AccountReport['absences']): MissedRound['cause'] {
-  const { participations, last_refusal: rejection, receipts_not_honoured: receipts = [] } = rounds;
+function findCause(
+  missedRound: number,
+  rounds: Rounds,
+  absences: AccountReport['absences'],
+  rejection: RoundRejection | undefined,
+): MissedRound['cause'] {
+  const { participations, receipts_not_honoured: receipts = [] } = rounds;
   const absence = absences.get(missedRound);
   if (absence && absence !== 'other_copy') return absence;
   if (receipts.some(({ round }) => ofRoundKey(round).round === missedRound)) return 'receipt_not_honoured';
+  // After a late consent, the node may still have prepared a contribution that arrived too late.
+  if (rejection && isDecline(rejection)) return 'rejected';
   if (participations.some(({ round }) => round === missedRound)) return 'left_out';
-  return rejection?.round === missedRound ? 'rejected' : 'absent';
+  return rejection ? 'rejected' : 'absent';
 }
 
 function checkRounds({ participations }: Rounds, verifiedRound: number): Condition[] {

@@ -9,7 +9,7 @@ import {
   ledgerBalance,
 } from '@secagg/dp-noise/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
-import { checkBudgetEnd, predictBudgetEnd, type SpendingPlan } from './budget-forecast';
+import { BudgetForecast, checkBudgetEnd, predictBudgetEnd, type SpendingPlan } from './budget-forecast';
 
 const START_MS = Date.UTC(2027, 0, 1, 3);
 const CHARGE = 1000;
@@ -77,7 +77,7 @@ describe.each<[string, Budget, Partial<SpendingPlan>]>([
   });
 
   it('reports a problem only before the blocked round', () =>
-    expect(views.filter(({ severity }) => severity === 'due')).toEqual([views.at(-1)]));
+    expect(views.filter(({ severity }) => severity === 'broken')).toEqual([views.at(-1)]));
 });
 
 it('warns from the recent rate if there is no schedule', () => {
@@ -145,5 +145,18 @@ describe('when the node has joined a round, but still has its start as the next 
     expect(check({ units: CHARGE, window: { days: 1 } })).toEqual([]));
 
   it('reports a problem if the following round is blocked', () =>
-    expect(check({ units: CHARGE, window: MONTH })).toEqual(['due']));
+    expect(check({ units: CHARGE, window: MONTH })).toEqual(['broken']));
+});
+
+it("reveals a round's charge in polls only after the round's deadline", () => {
+  let nowMs = 0;
+  const forecast = new BudgetForecast({ now: () => nowMs } as ConstructorParameters<typeof BudgetForecast>[0]);
+  forecast.holdUntil(100);
+  jest.spyOn(forecast, 'blocksNextRound').mockReturnValue(true);
+  const readAt = (atMs: number): boolean => {
+    nowMs = atMs;
+    forecast.updateExhaustion();
+    return forecast.isExhausted;
+  };
+  expect([1, 100, 101].map(readAt)).toEqual([false, false, true]);
 });

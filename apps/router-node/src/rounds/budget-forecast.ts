@@ -1,6 +1,7 @@
 /**
  * Predicts when the node's own ledger will block a round. The costs and the interval of future rounds come from the
- * coordinator's budget report. That report is unverified, so it affects only the status and the metrics.
+ * coordinator's budget report. That report is unverified, so it affects only the status, the metrics and a hint in the
+ * node's polls.
  */
 import { type ClusterBudget } from '@secagg/client';
 import { pause } from '@secagg/coordinator-api';
@@ -76,25 +77,36 @@ const getWindowDays = ({ window }: Budget): number => (window === 'lifetime' ? I
 const isLonger = ({ budget, signedBudget }: BudgetFacts): boolean =>
   getWindowDays(budget) > getWindowDays(signedBudget);
 
-/** Returns undefined if the budget is not expected to block any round. */
-export function predictBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): BudgetEnd | undefined {
-  const { ledger, budget, signedBudget, nowMs } = facts;
-  const { chargeUnits, costUnits, everyMs, pacing } = plan;
-  if (budget.protects === 'event') return undefined;
-  // The coordinator paces rounds for the cluster's budget, which does not help a node with less.
-  const hasLess = isSmaller(facts) || isLonger(facts) || plan.hasExtraCharges || signedBudget.protects === 'event';
-  if (pacing !== 'none' && !hasLess) return undefined;
+/** The coordinator paces rounds for the cluster's budget, which does not help a node with less. */
+function isPaced({ pacing, hasExtraCharges }: SpendingPlan, facts: BudgetFacts): boolean {
+  const hasLess = isSmaller(facts) || isLonger(facts) || hasExtraCharges || facts.signedBudget.protects === 'event';
+  return pacing !== 'none' && !hasLess;
+}
 
+/** Returns when the next round is expected. If the budget cannot pay for it then, also returns when it can. */
+function predictNextRound(plan: SpendingPlan, facts: BudgetFacts): { atMs: number; blockedUntilMs?: number | null } {
+  const { ledger, budget, nowMs } = facts;
+  const { chargeUnits, costUnits, everyMs } = plan;
   const { openUnits } = ledgerBalance(ledger, budget, nowMs);
   const dueAtMs = facts.nextRoundAtMs ?? nowMs;
   // Until the node polls for the schedule again, the due round is the one that it has just been charged for.
   const isCharged = openUnits > 0 && dueAtMs <= nowMs;
-  const nextAtMs = Math.max(nowMs, isCharged ? dueAtMs + Math.min(everyMs ?? 0, MAX_INTERVAL_MS) : dueAtMs);
+  const atMs = Math.max(nowMs, isCharged ? dueAtMs + Math.min(everyMs ?? 0, MAX_INTERVAL_MS) : dueAtMs);
+  if (isPaced(plan, facts)) return { atMs };
+  if (budget.protects === 'event') return chargeUnits > budget.units ? { atMs, blockedUntilMs: null } : { atMs };
   // A round in progress is charged at its worst case, and the difference returns before the next round.
   const refundUnits = openUnits * (1 - costUnits / chargeUnits);
   const fitsAtMs = availableAt(ledger, budget, chargeUnits - refundUnits, nowMs);
-  if (fitsAtMs === null || fitsAtMs > nextAtMs)
-    return { date: new Date(nextAtMs).toISOString().slice(0, 10), blockedUntilMs: fitsAtMs };
+  return fitsAtMs === null || fitsAtMs > atMs ? { atMs, blockedUntilMs: fitsAtMs } : { atMs };
+}
+
+/** Returns undefined if the budget is not expected to block any round. */
+export function predictBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): BudgetEnd | undefined {
+  const { ledger, budget, signedBudget, nowMs } = facts;
+  const { chargeUnits, costUnits, everyMs, pacing } = plan;
+  const { atMs: nextAtMs, blockedUntilMs } = predictNextRound(plan, facts);
+  if (blockedUntilMs !== undefined) return { date: new Date(nextAtMs).toISOString().slice(0, 10), blockedUntilMs };
+  if (budget.protects === 'event' || isPaced(plan, facts)) return undefined;
 
   const isDecaying = pacing === 'decay' && signedBudget.protects !== 'event';
   const decaysWithUnits = isDecaying ? plan.clusterRemainingUnits : undefined;
@@ -124,7 +136,10 @@ export function checkBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): Conditio
 type ForecastSources = BudgetSources & ResultSources & Pick<Node, 'client' | 'contact' | 'tasks'>;
 
 export class BudgetForecast {
+  /** Whether the budget blocks the next round. Polls reveal this, so it must not depend on the node's data. */
+  isExhausted = false;
   private plan: SpendingPlan | undefined;
+  private heldUntilMs = 0;
 
   constructor(private readonly router: ForecastSources) {}
 
@@ -151,8 +166,30 @@ export class BudgetForecast {
           else tasks.recordSuccess(TASKS.budgetForecast);
         }
       }
+      if (isMember) await tasks.attempt(TASKS.budgetForecast, () => this.updateExhaustion(), { subject: 'next round' });
       await pause(CHECK_EVERY_MS, signal).catch(() => undefined);
     }
+  }
+
+  /**
+   * Call this when the node enters a round. The ledger is charged as soon as the contribution is prepared, and that time
+   * depends on the amount of data. {@link isExhausted} therefore stays false until the round's deadline.
+   */
+  holdUntil(deadlineMs: number): void {
+    this.isExhausted = false;
+    this.heldUntilMs = Math.max(this.heldUntilMs, deadlineMs);
+  }
+
+  updateExhaustion(): void {
+    if (this.router.now() > this.heldUntilMs) this.isExhausted = this.blocksNextRound();
+  }
+
+  /** Without a plan, the next round's charge is unknown, so only an empty budget counts. */
+  blocksNextRound(): boolean {
+    const { plan, router } = this;
+    const facts = this.readFacts();
+    if (plan && facts) return predictNextRound(plan, facts).blockedUntilMs !== undefined;
+    return ledgerBalance(getRouterState(router.store).ledger, bindingBudget(router), router.now()).remainingUnits <= 0;
   }
 
   listConditions(): Condition[] {

@@ -29,6 +29,7 @@ import { applyReach, findGap } from '../fleet/reach';
 import { RoundCursor } from '../fleet/unsigned-responses';
 import { TASKS } from '../tasks';
 import { updateBudgetGauges } from './budget';
+import { type BudgetForecast } from './budget-forecast';
 import { deliverContribution, type DeliveryParts } from './deliver-contribution';
 import { RoundFollower, type RoundFollowerParts } from './follow-round';
 import { type EnteredRound, enterRound, type JoinParts } from './join-round';
@@ -51,7 +52,10 @@ type OpenRoundQuery = Parameters<CoordinatorClient['openRound']>[1];
  */
 const OWN_LIMIT_CHECKS = ['limits.round_cost', 'limits.honest_quorum', 'limits.noise', 'limits.privacy_unit'];
 
-export type ParticipantParts = JoinParts & DeliveryParts & RoundFollowerParts & ResultFollowerParts;
+export type ParticipantParts = JoinParts &
+  DeliveryParts &
+  RoundFollowerParts &
+  ResultFollowerParts & { readonly budgetForecast: BudgetForecast };
 
 export class Participant {
   /** The keys of the joined rounds that the coordinator reports as finished without an outcome. */
@@ -156,13 +160,13 @@ export class Participant {
 
   /** Long-polls for a round that this node has not handled yet. Resolves to undefined if none opens in time. */
   private pollOpenRound(signal: AbortSignal): Promise<OpenRound | undefined> {
-    const { client, config, contact, periods, terms } = this.router;
+    const { client, config, contact, periods } = this.router;
     const highestAnswered = getRouterState(this.router.store).highestRound.get(config.cluster) ?? 0;
     // A coordinator that was unreachable may have been rolled back. Do not let it hold the poll, so that the node
     // checks its state immediately. After `silenceMs` without a response, the node treats the poll as lost.
     const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : config.pollWaitMs);
     const query: OpenRoundQuery = { after: this.cursor.after(highestAnswered), router: config.id, waitMs };
-    const declines = terms.isNeeded ? CONSENT_CHECK : this.declined?.check;
+    const declines = this.findDecline();
     if (declines !== undefined) query.declines = declines;
     // The poll must not wait for the store, whose speed depends on the node's traffic.
     void this.syncPeriods();
@@ -173,6 +177,13 @@ export class Participant {
       query.retainedRounds = this.router.retained.list(periods.terms?.layout);
     }
     return contact.poll('rounds', 'open-round', () => client.openRound(config.cluster, query, { signal, silenceMs }));
+  }
+
+  /** Returns the check that the next round is expected to fail, if the node can reveal it. */
+  private findDecline(): string | undefined {
+    const { terms, budgetForecast } = this.router;
+    if (terms.isNeeded) return CONSENT_CHECK;
+    return this.declined?.check ?? (budgetForecast.isExhausted ? 'limits.budget' : undefined);
   }
 
   /** Sends the policy's periods and pairs to the store. It never rejects, and the next poll retries after a failure. */
@@ -191,6 +202,7 @@ export class Participant {
     try {
       this.checkJoinable(config);
       const entered = await enterRound(router, open, seenAtMs, signal);
+      router.budgetForecast.holdUntil(config.deadline_ms);
       this.cursor.recordStarted(round);
       this.pollTiming.observe(config, { ...router.config, pairs: router.periods.pairs });
       router.contact.waits.beginRound(config);
@@ -232,6 +244,7 @@ export class Participant {
     const isAuthentic = cluster === router.config.cluster && isAnnounced(state, open.announcement);
     this.cursor.recordRejected(round, isAuthentic);
     if (!isAuthentic) return;
+    this.storeRejection(rejection);
     // Two signed announcements with one round number prove that the coordinator misbehaved.
     const evidence = evidenceOfSecondAnnouncement(state, open);
     if (evidence) router.misbehaviour.record(authorityKeysOf(state.view), evidence);
@@ -279,12 +292,20 @@ export class Participant {
   }
 
   private recordFailedPreparation(round: number, error: unknown): void {
-    if (error instanceof SecaggError) {
-      this.recordRejection(round, error);
-    } else {
-      this.router.log.error({ error, round }, 'failed to prepare for a round');
-      this.recordRejection(round, new SecaggError('internal', 'failed to prepare the contribution'));
-    }
+    const isKnown = error instanceof SecaggError;
+    if (!isKnown) this.router.log.error({ error, round }, 'failed to prepare for a round');
+    const cause = isKnown ? error : new SecaggError('internal', 'failed to prepare the contribution');
+    this.storeRejection(this.recordRejection(round, cause));
+  }
+
+  /** The round's requests count as lost only later, when the node may have restarted or joined another round. */
+  private storeRejection({ round, check, problem }: Rejection): void {
+    const { config, store, tasks } = this.router;
+    const write = async (): Promise<void> => {
+      await store.unlocked();
+      store.rejectedRounds.add(config.cluster, round, { check, problem });
+    };
+    void tasks.runUntilDone(TASKS.rejectedRounds, write, `round ${round}`);
   }
 
   /** Reports in the status, the metrics and the log why the node did not join a round. */

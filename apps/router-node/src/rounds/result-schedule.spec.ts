@@ -33,10 +33,18 @@ beforeEach(() => {
   schedule = new ResultSchedule();
 });
 
-it('states the last result and the next round', () =>
+it('states the last result and the next round', () => {
+  schedule.recordHint({ round: 3, phase: 'published', next: { at_ms: at(6) } }, at(1));
   expect(describeAt(3).summary).toBe(
     'The last result is from round 3, at 2026-01-01 00:00 UTC (3 hours ago). The next round is due at 2026-01-01 06:00 UTC.',
-  ));
+  );
+});
+
+describe('after a restart during an outage', () => {
+  it.each([3, 31])('does not guess the time of the next round at hour %i', (hours) =>
+    expect(describeAt(hours)).toMatchObject({ next_at: null, summary: expect.stringMatching(/unknown\.$/) as string }),
+  );
+});
 
 it('reports a problem after five periods', () => {
   expect(checkResults({ results: describeAt(30) })).toEqual([]);
@@ -56,7 +64,7 @@ it('lets a round outlast a short period', () => {
 describe('after a result, until the next poll of the schedule', () => {
   it.each([0.001, 3])('ignores that the same round was expected at hour %d', (hours) => {
     schedule.recordHint({ round: 2, phase: 'published', next: { at_ms: at(hours) } }, at(-1));
-    expect(describeAt(0.01).next_at).toBe(new Date(at(6)).toISOString());
+    expect(describeAt(0.01).next_at).toBeNull();
   });
 });
 
@@ -133,7 +141,7 @@ describe('if the coordinator reports a deferral', () => {
   it.each([Number.MAX_SAFE_INTEGER, -Number.MAX_SAFE_INTEGER])('ignores the impossible time %i', (atMs) => {
     const next = { at_ms: atMs, put_off: { reason: 'budget', detail: '', intervals: 1 } };
     schedule.recordHint({ round: 3, phase: 'published', next }, at(1), FACTS);
-    expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(6)).toISOString() });
+    expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: null });
   });
 });
 

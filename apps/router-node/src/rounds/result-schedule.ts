@@ -122,12 +122,12 @@ export class ResultSchedule {
 
   /** Returns the `results` of the node's status. */
   describe(facts: ScheduleFacts): Results {
-    const { served, nowMs } = facts;
+    const { served } = facts;
     const isPastDeadline = this.isPastDeadline(facts);
     const isOverdue = isPastDeadline && !this.isManual;
     // Once the result is overdue, the status ignores the hints and states when the missing round was due.
     const nextAtMs = isOverdue ? this.findRegularTime(facts) : this.findExpectedTime(facts);
-    const outlook = this.isManual ? describeManualFleet(isPastDeadline) : this.describeNextRound(nextAtMs, nowMs);
+    const outlook = this.isManual ? describeManualFleet(isPastDeadline) : this.describeNextRound(nextAtMs, facts);
     const lastResult = describeLastResult(facts);
     return {
       last: served ? { round: served.round, time: new Date(served.timeMs).toISOString() } : null,
@@ -199,10 +199,12 @@ export class ResultSchedule {
     return this.findHintedTime(facts) ?? this.findFirstRoundTime(facts) ?? this.findRegularTime(facts);
   }
 
-  /** Returns when the next round is due according to the regular interval, or undefined if there is no schedule. */
+  /** Returns when the next round is due according to the regular interval, or undefined if that is unknown. */
   private findRegularTime(facts: ScheduleFacts): number | undefined {
     const waitStartMs = getWaitStart(facts);
     if (this.isManual || facts.periodMs === undefined || waitStartMs === undefined) return undefined;
+    // Only the first round follows after one signed period. The interval of the others is usually much longer.
+    if (facts.verifiedAtMs !== undefined && !this.interval) return undefined;
     // The limit keeps a false hint from moving this time past the point at which the result is overdue.
     const intervalMs = Math.min(this.interval?.lengthMs ?? 0, MAX_WAIT_PERIODS * facts.periodMs);
     return waitStartMs + (intervalMs > facts.periodMs + MIN_ROUND_ALLOWANCE_MS ? intervalMs : facts.periodMs);
@@ -242,8 +244,12 @@ export class ResultSchedule {
     return this.deferral?.untilMs === nextAtMs ? this.deferral : undefined;
   }
 
-  private describeNextRound(nextAtMs: number | undefined, nowMs: number): string | undefined {
-    if (nextAtMs === undefined) return undefined;
+  private describeNextRound(
+    nextAtMs: number | undefined,
+    { periodMs, verifiedAtMs, nowMs }: ScheduleFacts,
+  ): string | undefined {
+    const hasSchedule = periodMs !== undefined && verifiedAtMs !== undefined;
+    if (nextAtMs === undefined) return hasSchedule ? 'The time of the next round is unknown.' : undefined;
     const verb = nextAtMs < nowMs - MINUTE_MS ? 'was' : 'is';
     const purpose = this.findDeferralUntil(nextAtMs)?.purpose;
     const cause = purpose ? `, because the fleet waits ${purpose}` : '';
@@ -323,6 +329,12 @@ export function readScheduleFacts({ config, store, periods, now }: ScheduleSourc
   const verified = latestInHistory && latestInHistory.round !== served?.round ? latestInHistory : served;
 
   return { periodMs, joinedAtMs, served, verifiedAtMs: verified?.timeMs, verifiedRound: verified?.round, nowMs: now() };
+}
+
+/** Returns when the next round is due, unless that time is unknown or has passed. */
+export function findUpcomingRound({ results, now }: Pick<RouterNodeStatus, 'results' | 'now'>): number | undefined {
+  const dueMs = Date.parse(results?.next_at ?? '');
+  return dueMs > Date.parse(now ?? '') ? dueMs : undefined;
 }
 
 export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Condition[] {

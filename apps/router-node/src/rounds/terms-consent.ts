@@ -21,6 +21,7 @@ import { readJoinedTerms } from '../conditions/joined-terms';
 import { termsWeakened, type UnacceptedPolicy } from '../conditions/policy-conditions';
 import { logCondition } from '../conditions/reader';
 import { type Config } from '../config';
+import { formatMinute } from './result-schedule';
 import { DAMAGED_RECORD, type TermsRecord, type TermsRecordTable } from '../store/router/terms-record';
 
 export const CONSENT_CHECK = 'limits.accepted_terms';
@@ -152,9 +153,12 @@ export class TermsConsent {
     return unaccepted.weaker?.map(({ change }) => change) ?? [];
   }
 
-  listConditions(): Condition[] {
+  /** @param nextRoundMs when the next round is due, if that is known */
+  listConditions(nextRoundMs?: number): Condition[] {
     const unaccepted = findUnaccepted(this.record);
-    return unaccepted ? [termsWeakened(unaccepted)] : [];
+    return unaccepted
+      ? [termsWeakened({ ...unaccepted, deadline: nextRoundMs === undefined ? undefined : formatMinute(nextRoundMs) })]
+      : [];
   }
 
   private logUnaccepted(): void {

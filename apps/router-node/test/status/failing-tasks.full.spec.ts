@@ -14,6 +14,8 @@ import { Enrolment } from '../../src/fleet/enrolment';
 import { RoundFeed } from '../../src/rounds/round-feed';
 import { AcceptedTokenTable } from '../../src/store/router/accepted-tokens';
 import { RoundHistory } from '../../src/store/router/round-history';
+import { RejectedRoundTable } from '../../src/store/router/rejected-rounds';
+import { TermsConsent } from '../../src/rounds/terms-consent';
 import { TermsRecordTable } from '../../src/store/router/terms-record';
 import { TASKS } from '../../src/tasks';
 import { CoordinatorDouble } from '../support/coordinator-double';
@@ -171,6 +173,17 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
   async claim_settlement() {
     const node = await withJob('settleClaim')();
     await publishRound(node);
+    return node;
+  },
+  async rejected_rounds() {
+    breakMethod(RejectedRoundTable.prototype, 'add');
+    const member = await startNode();
+    const node = await startNode('router-1');
+    jest.spyOn(TermsConsent.prototype, 'check').mockImplementation(function (this: TermsConsent) {
+      if ('id' in this['settings'] && this['settings'].id === 'router-1')
+        throw new SecaggError('policy', 'planted rejection');
+    });
+    await publishRound(member);
     return node;
   },
   async round_members() {

@@ -2,6 +2,8 @@
 import { type RouterNodeStatus } from '@secagg/client';
 import { roundKey } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
+import { renderAccount } from '../../src/monitoring/account-summary';
+import { assessNextRound, type NextRoundFacts } from '../../src/monitoring/next-round';
 import { summariseRequests } from '../../src/monitoring/request-summary';
 import { PeriodTable } from '../../src/store/observations/claims/periods';
 import { createPayload } from '../support/named-calls';
@@ -27,9 +29,13 @@ async function open(settings: object = {}): Promise<void> {
 const report = (model: string, length: number, atMs = store.nowMs): Promise<unknown> =>
   store.report(Array.from({ length }, () => createPayload(model, model, atMs, { end_user: 'one' })));
 
-async function summarise(facts: Parameters<typeof summariseRequests>[1] = {}): Promise<RouterNodeStatus['requests']> {
+type Facts = Parameters<typeof summariseRequests>[1] & Partial<NextRoundFacts>;
+
+async function summarise(facts: Facts = {}): Promise<RouterNodeStatus['requests']> {
   const { names } = await store.service.status();
-  return summariseRequests(await store.service.forecast({ markMs: startMs }), { names: { ...names }, ...facts });
+  const forecast = await store.service.forecast({ markMs: startMs });
+  const { obstacle } = assessNextRound({ problems: [], isPartial: forecast.isPartial, ...facts });
+  return summariseRequests(forecast, { names: { ...names }, ...facts, obstacle });
 }
 
 async function countInRound(): Promise<number> {
@@ -82,23 +88,29 @@ describe('with three reported requests', () => {
     expect(await summarise({ signals })).toMatchObject({ received: 11, counted: 5, not_counted });
   });
 
-  it('promises nothing if the node is not ready', async () => {
-    const not_ready = [{ reason: 'coordinator_unreachable', detail: '', action: '' }];
-    expect((await summarise({ not_ready }))?.summary).toContain('3 would count, but');
-  });
-
   it('promises nothing to a node that joined during the period', async () => {
     expect((await summarise({ hasJoinedLate: true }))?.summary).toMatch(/3 would count, but .*first round comes later/);
   });
 
-  it.each<[string, object]>([
-    ['cannot take part', { periods: { is_retention_too_short: true } }],
-    ['budget is exhausted', { privacy: { remaining_rho: 0 } }],
-    ['budget is exhausted', { last_refusal: { code: 'budget_exhausted' } }],
-    ['quarantined until round 9', { quarantine: { until_round: 9 } }],
-  ])('reports "%s" for a ready node with %j', async (cause, facts) => {
-    const requests = await summarise(facts);
+  it.each([
+    ['coordinator_unreachable', 'cannot take part'],
+    ['clock_off', 'cannot take part'],
+    ['terms_weakened', 'until you consent'],
+    ['budget_ends', 'budget is exhausted'],
+    ['quarantined', 'quarantined'],
+  ])('promises nothing while %s is broken', async (reason, cause) => {
+    const requests = await summarise({ problems: [{ reason, severity: 'broken' }] });
     expect(requests?.summary).toMatch(new RegExp(`3 would count, but .*${cause}`));
+  });
+
+  it('promises nothing after the budget has rejected a round', async () =>
+    expect((await summarise({ rejection: 'budget_exhausted' }))?.summary).toContain('3 would count, but'));
+
+  it('shows the next round as the deadline for consent', async () => {
+    const outlook = assessNextRound({ problems: [{ reason: 'terms_weakened', severity: 'broken' }], nextRoundMs: 0 });
+    expect(renderAccount(await store.service.describeAccount(), outlook).current.summary).toMatch(
+      /^3 requests are waiting for your consent\. The deadline is the round at 1970-01-01 00:00 UTC/,
+    );
   });
 });
 

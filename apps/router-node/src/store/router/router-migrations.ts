@@ -216,4 +216,11 @@ export const routerMigrations: readonly Migration[] = [
       -- The sessions of the node's page that a logout has ended.
       CREATE TABLE ended_session (id TEXT NOT NULL PRIMARY KEY, until_ms INTEGER NOT NULL);
     `,
+  `
+      -- Why the node did not join each of its latest rejected rounds.
+      CREATE TABLE rejected_round (
+        id INTEGER PRIMARY KEY, cluster TEXT NOT NULL, round INTEGER NOT NULL, check_name TEXT, problem TEXT NOT NULL,
+        UNIQUE (cluster, round)
+      );
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

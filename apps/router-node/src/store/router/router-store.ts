@@ -10,6 +10,7 @@ import { DecidedRoundTable } from './decided-rounds';
 import { EndedSessionTable } from './ended-sessions';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
+import { RejectedRoundTable } from './rejected-rounds';
 import { routerMigrations } from './router-migrations';
 import { SampledClusterTable } from './sampled-clusters';
 import { SigningKeyTable } from './signing-keys';
@@ -46,6 +47,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   evidence: new EvidenceTable(database),
   misbehaviour: new MisbehaviourTable(database),
   decided: new DecidedRoundTable(database),
+  rejectedRounds: new RejectedRoundTable(database),
   acceptedTokens: new AcceptedTokenTable(database),
   endedSessions: new EndedSessionTable(database),
   signingKeys: new SigningKeyTable(database),

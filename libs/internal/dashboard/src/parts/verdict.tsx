@@ -21,7 +21,7 @@ const verdictTones = { broken: 'bad', degraded: 'due', well: 'good' } as const;
 interface Props {
   /** The summary text for each state. */
   readonly words: { readonly good: string; readonly due: string; readonly bad: string };
-  /** Replaces the good news if nothing is wrong, but the service has no result to show. */
+  /** Replaces the good news if nothing is wrong, but the service has no result to show or may lack its input. */
   readonly waiting?: string | undefined;
   readonly due: readonly DueItem[];
   /** True if the service has stopped responding, so that the page shows its last known state. */
