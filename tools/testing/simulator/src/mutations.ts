@@ -41,6 +41,14 @@ export const HIDDEN_ENCRYPTION: Mutation = {
   scene: 'status-healthy',
 };
 
+export const IGNORED_DECLINES: Mutation = {
+  name: 'the coordinator counts a declining router as available',
+  file: 'apps/coordinator/src/overview/round-outlook.ts',
+  find: 'return decline ?? (isLate',
+  replace: 'return (isLate',
+  scene: 'status-next-round',
+};
+
 /** Each of these bugs needs a coordinator that has lost its database. */
 export const RECOVERY_BUGS: readonly Mutation[] = [
   {
@@ -302,6 +310,7 @@ export const mutations: readonly Mutation[] = [
   },
   ...SYMPTOMS.map(disableSymptom),
   HIDDEN_ENCRYPTION,
+  IGNORED_DECLINES,
   ...RECOVERY_BUGS,
 ];
 

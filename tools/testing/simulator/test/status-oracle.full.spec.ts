@@ -13,6 +13,10 @@ describe("each node's status", () => {
     ['shows every symptom, and then recovers', 'status-every-fault', { published: 4, aborted: 2 }],
   ])('%s', async (_, scene, rounds) => expect((await run({ seed: 1, scene })).rounds).toEqual(rounds));
 
+  it.each([1, 2, 3])('predicts the next round with the faults of seed %d', async (seed) => {
+    expect((await run({ seed, scene: 'status-next-round' })).rounds.published).toBe(1);
+  });
+
   it('matches the truth with a random combination of faults', async () => {
     expect((await run({ seed: 100, scene: 'status-faults', rounds: 1 })).rounds.published).toBe(3);
   });

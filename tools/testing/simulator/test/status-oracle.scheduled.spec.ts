@@ -1,4 +1,4 @@
-import { disableSymptom, HIDDEN_ENCRYPTION, SYMPTOMS } from '../src/mutations';
+import { disableSymptom, HIDDEN_ENCRYPTION, IGNORED_DECLINES, SYMPTOMS } from '../src/mutations';
 import { useSharedWorker } from './shared-worker';
 
 jest.setTimeout(1_800_000);
@@ -9,6 +9,13 @@ describe("each node's status", () => {
   it.each([1, 2, 3, 4, 5, 6])('matches the truth with the faults of seed %d', async (seed) => {
     expect((await run({ seed, scene: 'status-faults', rounds: 4 })).rounds.published).toBe(6);
   });
+
+  it.each([11, 12, 13, 14, 15, 16, 17, 18, 19, 20])(
+    'predicts the next round with the faults of seed %d',
+    async (seed) => {
+      expect((await run({ seed, scene: 'status-next-round' })).rounds.published).toBe(1);
+    },
+  );
 
   it('shows the loss if replaced nodes delay the period', async () => {
     expect((await run({ seed: 1, scene: 'status-late-period' })).rounds).toEqual({ published: 3, aborted: 1 });
@@ -21,6 +28,7 @@ describe("each node's status", () => {
 
 describe.each([
   ...SYMPTOMS.map((reason) => ({ ...disableSymptom(reason), problem: `expected ${reason} with severity` })),
+  { ...IGNORED_DECLINES, problem: 'expected can_succeed to be false' },
   { ...HIDDEN_ENCRYPTION, problem: 'expected the account of round 1' },
 ])('when $name', ({ problem, ...mutation }) => {
   const run = useSharedWorker([mutation]);

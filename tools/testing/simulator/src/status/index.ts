@@ -1,6 +1,7 @@
 /** The scenes that compare each node's status with the truth. Each runs only if `--scene` names it. */
 import { type Counts } from '@secagg/sandbox/report';
 import { type Stage } from '../stage';
+import { runNextRoundScene } from './next-round';
 import { type Plan, PlanRunner } from './plan-runner';
 import { drawFaults, EVERY_FAULT, LATE_PERIOD, planHealthyFleet, QUIET_FLEET } from './plans';
 import { PERIOD_MS } from './status-fleet';
@@ -37,5 +38,6 @@ export const statusScenes: Readonly<Partial<Record<string, (stage: Stage) => Pro
   'status-quiet': (stage) => runPlan(stage, QUIET_FLEET, ([, { startMs, endMs }]) => endMs - startMs >= 2 * PERIOD_MS),
   'status-every-fault': (stage) => runPlan(stage, EVERY_FAULT),
   'status-late-period': (stage) => runPlan(stage, LATE_PERIOD, ([first, second]) => second.startMs > first.endMs),
+  'status-next-round': runNextRoundScene,
   'status-faults': (stage) => runPlan(stage, drawFaults(stage.seed, stage.workload.rounds)),
 };

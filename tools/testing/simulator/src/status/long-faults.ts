@@ -9,7 +9,7 @@ export type Repair = () => void | Promise<void>;
 type StartFault = (fleet: StatusFleet, member: Member) => Repair | Promise<Repair>;
 
 /** Less than the cost of one round. */
-const TINY_BUDGET_RHO = 1e-6;
+export const TINY_BUDGET_RHO = 1e-6;
 /** The owner's bound on what a node spent before it lost its disk. It exceeds the cost of a scene's rounds. */
 const ASSUMED_SPENT_RHO = 0.1;
 

@@ -19,10 +19,12 @@ import { deriveTruth, type FleetHistory, type NodeHistory } from './truth';
 const MODELS = ['popular', 'rare'];
 export const PERIOD_MS = 6 * HOUR_MS;
 /** Every connected node polls the coordinator within this time. */
-const POLL_MS = 26_000;
+export const POLL_MS = 26_000;
 /** How long a scheduled round waits for absent nodes. */
 const ABSENCE_MS = 10 * MINUTE_MS;
 const ROUND_LIMIT_MS = 20 * MINUTE_MS;
+/** A round that can start does so after two skips: one to its time, and one over the wait for absent nodes. */
+const MAX_SKIPS = 4;
 const MAX_STANDARD_ERRORS = 6;
 /** A gateway scores so few requests that a node above its limit also uses the scores of uncounted requests. */
 const SCORE_INTERVAL = 15;
@@ -156,6 +158,16 @@ export class StatusFleet {
     if (audited.kind === 'opened') this.recordRound(audited);
   }
 
+  /** Gives the schedule time to run the next round. Returns its participants, or undefined unless it was published. */
+  async attemptNextRound(): Promise<readonly string[] | undefined> {
+    for (let left = MAX_SKIPS; left > 0; left--) {
+      if (!(await this.skipTowards(this.latestRound + 1))) continue;
+      await this.finishNextRound();
+      return this.abortedRounds === 0 ? this.history.rounds.at(-1)?.participants : undefined;
+    }
+    return undefined;
+  }
+
   private configureNode(id: string, settings?: object): void {
     const tokenFile = this.files.write('token', TOKEN, 0o600);
     this.files.configureRouter(id, this.stage.urlOf('coordinator'), {
@@ -166,15 +178,22 @@ export class StatusFleet {
   }
 
   private async skipToRound(round: number): Promise<void> {
-    await retryUntil(`round ${round} to start`, ROUND_LIMIT_MS, async () => {
-      const [{ latest, next }] = (await this.api.overview()).clusters;
-      if (latest && latest.round >= round) return latest;
-      const dueInMs = next === null ? 0 : Date.parse(next) - this.nowMs;
-      // Stop early, so that the coordinator has seen every connected node when the round is due.
-      this.skip((dueInMs > 0 ? dueInMs : ABSENCE_MS) - POLL_MS);
-      await pause(POLL_MS + 2000);
-      return undefined;
-    });
+    await retryUntil(
+      `round ${round} to start`,
+      ROUND_LIMIT_MS,
+      async () => (await this.skipTowards(round)) || undefined,
+    );
+  }
+
+  /** Returns true if the round has started. Otherwise, skips to the next time at which it may start. */
+  private async skipTowards(round: number): Promise<boolean> {
+    const [{ latest, next }] = (await this.api.overview()).clusters;
+    if (latest && latest.round >= round) return true;
+    const dueInMs = next === null ? 0 : Date.parse(next) - this.nowMs;
+    // Stop early, so that the coordinator has seen every connected node when the round is due.
+    this.skip((dueInMs > 0 ? dueInMs : ABSENCE_MS) - POLL_MS);
+    await pause(POLL_MS + 2000);
+    return false;
   }
 
   /** Also checks the truth itself against the published counts, as far as their noise allows. */
