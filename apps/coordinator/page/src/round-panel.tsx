@@ -43,7 +43,7 @@ export function RoundPanel({ rounds, progress, cluster, now }: Props) {
           {() => (
             <Empty title="No rounds yet">
               {cluster
-                ? `${cluster.waiting ?? 0} of ${cluster.routers} routers are waiting. A round needs ${cluster.needed}.`
+                ? `${cluster.waiting ?? 0} of ${cluster.routers} routers are waiting. A round needs ${cluster.needed}${cluster.can_succeed === false ? ', and cannot succeed until the problems above are fixed' : ''}.`
                 : null}
             </Empty>
           )}

@@ -3,7 +3,7 @@ import { LocalFleet, type RoundState } from '@secagg/protocol/internal';
 import { defaultFields } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type AttendanceHistory, NO_ATTENDANCE } from '../store/attendance-store';
-import { addRound, checkRoundAttendance } from './round-attendance';
+import { addRound, checkRoundAttendance, explainAbsences } from './round-attendance';
 import { RouterActivity } from './router-activity';
 
 const LAST = 'router-3';
@@ -122,5 +122,16 @@ describe('with periods', () => {
   it('does not excuse a new router whose contribution was lost', () => {
     missPeriod(0);
     expect(getLatest()).toBe('missed');
+  });
+});
+
+it('names a router that declined an aborted round, and then stopped', () => {
+  const round = runRound(1);
+  routerActivity.recordSignature(LAST, nowMs);
+  routerActivity.recordPoll(LAST, round.verified.config.cluster, undefined, nowMs, 'limits.accepted_terms');
+  const contacts = { get: () => ({ lastMs: 0, isConnected: false }) };
+  expect(explainAbsences(round, { routerActivity, contacts }, nowMs)).toMatchObject({
+    declined: [LAST],
+    wasHopeless: true,
   });
 });

@@ -69,7 +69,11 @@ export function explainAbsences(
   const isExpected = (router: string): boolean => routerActivity.get(router).cluster === config.cluster;
   const expected = listed.length > 0 ? listed : eligibleRouters(view, config.cluster).filter(isExpected);
   const absent = expected.filter((router) => !accepted.has(router as PartyId));
-  const online = absent.filter((router) => contacts.get(router, nowMs).isConnected !== false);
+  // A node that declined the round may have stopped since.
+  const hasDeclined = (router: string): boolean =>
+    routerActivity.findDecline(router) !== undefined &&
+    (routerActivity.get(router).lastMs ?? 0) >= config.round_time_ms;
+  const online = absent.filter((router) => hasDeclined(router) || contacts.get(router, nowMs).isConnected !== false);
   const declined = online.filter((router) => routerActivity.findDecline(router) !== undefined).sort();
   const possible = accepted.size + online.length - declined.length;
   const wasHopeless = absent.length > 0 && possible < config.min_participants_per_group * config.groups;
