@@ -170,7 +170,7 @@ needsProgram(describe, 'promtool')('a coordinator behind TLS', () => {
       const output = await new Promise((resolve) =>
         execFile(process.execPath, args, options, (_, out) => resolve(out)),
       );
-      expect(output).toMatch(/tls_ca_ends: .* in 3\.4 days/);
+      expect(output).toMatch(/tls_ca_ends: .*\n.* in 3\.4 days/);
     });
 
     it('stops once the renewed root is trusted too', async () => {

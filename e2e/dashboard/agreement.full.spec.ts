@@ -261,9 +261,9 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     });
     const listVisible = () => page.locator('ul.due strong:visible').allTextContents();
     expect((await page.locator(OWN_SUCCESS).first().boundingBox())?.y).toBeLessThan(800);
-    expect(await listVisible()).toEqual(['Below_fleet.']);
+    expect(await listVisible()).toEqual(['Below fleet']);
     for (const title of ['Privacy: others may read your averages', 'Notes (2)']) await page.getByText(title).click();
-    expect(await listVisible()).toEqual(['Below_fleet.', 'Dominates_measure.', 'Names_unlisted.', 'Later_attempts.']);
+    expect(await listVisible()).toEqual(['Below fleet', 'Dominates measure', 'Names unlisted', 'Later attempts']);
     await page.close();
   });
 

@@ -37,6 +37,15 @@ const chromium = findChromium();
       .getByRole('button', { name: ', chat' })
       .allTextContents();
 
+  it('explains a mark where the reader selects it', async () => {
+    const note = page.getByText('the lead is shared or uncertain');
+    expect(await note.count()).toBe(0);
+    await page.locator('.mark button').first().click();
+    await note.waitFor();
+    await page.keyboard.press('Escape');
+    await note.waitFor({ state: 'detached' });
+  });
+
   it('marks a single leader, and a shared lead, in words', async () => {
     expect(await listMarked('Quality', 'highest')).toEqual([THIRTY_MODELS[1]]);
     expect((await listMarked('Median latency (s)', '≈ lowest')).sort()).toEqual(THIRTY_MODELS.slice(2, 4));

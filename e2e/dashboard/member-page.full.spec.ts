@@ -82,7 +82,11 @@ const TRAFFIC = {
   async function expectAccountOfStatus(): Promise<string> {
     const { out } = await secagg('status', ...fleet.selectNode(MEMBER));
     const lines = out.match(/^(Last period|This period|Skipped reports).*/gm) ?? [];
-    for (const line of lines) await getRegion('At a glance').getByText(line).waitFor();
+    // The bar's legend divides the current period's sentence, and the other lines are folded.
+    const parts = lines.flatMap((line) =>
+      line.startsWith('This') ? (line.match(/\d[\d,]* (?:are|were|had) [a-z ]*?(?= and |[.,\d])/g) ?? []) : line,
+    );
+    for (const part of parts) await getRegion('At a glance').getByText(part).waitFor({ state: 'attached' });
     return lines.join('\n');
   }
 
@@ -159,7 +163,7 @@ const TRAFFIC = {
 
     it("shows the gateway's calls as its own values", async () => {
       for (let i = 0; i < CALLS; i++) await call('valid');
-      await expectText(page, `This period: ${CALLS} requests are waiting for the round at`);
+      await expectText(page, `This period: ${CALLS} requests`, `${CALLS} are waiting for the round at`);
       expect(await listOwnRows()).toEqual(['small']);
     });
   });
@@ -232,7 +236,9 @@ const TRAFFIC = {
     });
 
     it("accounts for the round's requests", async () => {
-      expect(await expectAccountOfStatus()).toContain('3,005 were published, 300 stayed encrypted and 40 had');
+      expect(await expectAccountOfStatus()).toContain(
+        '3,005 were published, 300 are carried to a later round and 40 had',
+      );
       await page.getByText('Fleet, rounds and privacy').click();
       await getRegion('Contributions').getByText('3,005 were published').waitFor();
       expect(await findPageProblems(page, 'member-result')).toEqual([]);
@@ -308,7 +314,7 @@ const TRAFFIC = {
   it("dates the result during the coordinator's outage", async () => {
     await fleet.node(MEMBER).client.postObservations(repeat(10, 'small:chat'));
     await open();
-    await expectText(page, '10 requests are waiting');
+    await expectText(page, '10 are waiting');
     await fleet.coordinator?.stop();
     await getRegion('At a glance')
       .getByText(/The last result is from round 1, .* ago\)/)

@@ -232,7 +232,7 @@ it('names the restored nodes that decline every round', async () => {
   clock.advance(HOUR_MS);
   await waitForFleet();
   await expectStopped(true);
-  expect((await runAsOperator('status')).out).toMatch(/no contribution from lima, osaka.*\n.*\(secagg status\)/);
+  expect((await runAsOperator('status')).out).toMatch(/no contribution from lima, osaka[^]*\n +secagg status\n/);
   expect((await runAsMember('lima', 'status')).out).toMatch(/budget_exhausted[^]*--assume-spent-rho/);
   const seenByMember = await runAsMember('berlin', `status ${fleet.url}`);
   expect(seenByMember.out).toMatch(/fewer routers contributed than the round required(, and \d declined it)?$/m);

@@ -18,7 +18,7 @@ jest.setTimeout(600_000);
 const WAIT_MS = 180_000;
 const [HEALTHY, DEGRADED, RECOVERED] = [0.8, 0.5, 0.95];
 const METRIC = /^secure_agg_model_regressions\{.*model="large",measure="success"\} 1$/m;
-const SENTENCE = 'model_regressed: the success rate of large fell by';
+const SENTENCE = 'model_regressed: A model has become worse\n    - the success rate of large fell by';
 
 const ids = Array.from({ length: 6 }, (_, i) => `router-${i}`);
 const OFFLINE = ids[5];

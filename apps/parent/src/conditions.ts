@@ -5,6 +5,7 @@ import { type NotReady } from '@secagg/schema/internal';
 
 export const storeUnwritable = defineCondition({
   reason: 'store_unwritable',
+  title: 'Data cannot be stored',
   summary: 'The parent cannot store rounds. Check the disk and the permissions of `dataDir`.',
   severity: 'broken',
   detail: ({ cause }: { cause: string }) => cause,
@@ -13,6 +14,7 @@ export const storeUnwritable = defineCondition({
 
 export const cohortLeftOut = defineCondition({
   reason: 'cohort_left_out',
+  title: 'A cohort is missing from the totals',
   summary: 'A cohort is unreachable, or its rounds do not verify. Totals are produced without it.',
   severity: 'due',
   detail: ({ fleet, cause }: { fleet: string; cause: string }) => `${fleet}: ${cause}`,

@@ -18,6 +18,7 @@ export const nodeWithoutFixes = defineCondition<{
   readonly end: string;
 }>({
   reason: 'versions',
+  title: 'Node.js is out of support',
   summary: 'This version of Node.js no longer gets security fixes.',
   severity: 'note',
   detail: ({ versions, end }) => `${versions}; this version of Node.js has had no security fixes since ${end}`,
@@ -41,6 +42,7 @@ interface SettingsFacts extends Facts {
 
 export const badSettings = defineCondition<SettingsFacts>({
   reason: 'settings',
+  title: 'A setting is missing or invalid',
   summary: 'A setting is missing or invalid.',
   severity: 'broken',
   detail: getDetail,
@@ -51,9 +53,10 @@ export const badSettings = defineCondition<SettingsFacts>({
     })),
 });
 
-const defineKeyCondition = (reason: string, summary: string) =>
+const defineKeyCondition = (reason: string, title: string, summary: string) =>
   defineCondition<Facts & { readonly hasWrongMode: boolean }>({
     reason,
+    title,
     summary,
     severity: 'broken',
     detail: getDetail,
@@ -67,11 +70,20 @@ const defineKeyCondition = (reason: string, summary: string) =>
     ],
   });
 
-export const badIdentityKey = defineKeyCondition('identity_key', 'The identity key is unusable.');
-export const badAuthorityKey = defineKeyCondition('authority_key', "The authority's key is unusable.");
+export const badIdentityKey = defineKeyCondition(
+  'identity_key',
+  'The identity key is unusable',
+  'The identity key is unusable.',
+);
+export const badAuthorityKey = defineKeyCondition(
+  'authority_key',
+  "The authority's key is unusable",
+  "The authority's key is unusable.",
+);
 
 export const dataDirectoryReadOnly = defineCondition<{ readonly owner: Owner; readonly path: string }>({
   reason: 'data_folder',
+  title: 'The data directory is not writable',
   summary: 'The data directory is not writable.',
   severity: 'broken',
   detail: ({ path }) => `${path} is not writable by this user`,
@@ -82,6 +94,7 @@ export const dataDirectoryReadOnly = defineCondition<{ readonly owner: Owner; re
 
 export const diskFull = defineCondition<{ readonly owner: Owner; readonly path: string }>({
   reason: 'disk_full',
+  title: 'The disk is full',
   summary: 'The disk of the data directory has no free space.',
   severity: 'broken',
   detail: ({ path }) => `the disk of ${path} has no free space`,
@@ -90,6 +103,7 @@ export const diskFull = defineCondition<{ readonly owner: Owner; readonly path: 
 
 export const portTaken = defineCondition<Facts & { readonly setting: 'port' | 'socketPath' }>({
   reason: 'port_taken',
+  title: 'The port is unavailable',
   summary: 'The port or socket is unavailable.',
   severity: 'broken',
   detail: getDetail,
@@ -98,6 +112,7 @@ export const portTaken = defineCondition<Facts & { readonly setting: 'port' | 's
 
 export const clockOff = defineCondition<Facts>({
   reason: 'clock_off',
+  title: 'The clocks disagree',
   summary: "The clock differs from the coordinator's.",
   severity: 'broken',
   detail: getDetail,
@@ -109,6 +124,7 @@ export const clockOff = defineCondition<Facts>({
 
 export const noSpareRouter = defineCondition<{ readonly needed: number }>({
   reason: 'no_spare_router',
+  title: 'The fleet has no spare router',
   summary: 'A cluster has exactly its minimum of routers.',
   severity: 'note',
   detail: ({ needed }) => `a round needs all ${needed} routers of the cluster, so it aborts if one node is down`,
@@ -122,6 +138,7 @@ export const noSpareRouter = defineCondition<{ readonly needed: number }>({
 
 export const scheduleDoesNotFit = defineCondition<Pick<Facts, 'detail'>>({
   reason: 'schedule',
+  title: 'The schedule does not fit the budget',
   summary: 'The budget does not cover the schedule.',
   severity: 'broken',
   detail: getDetail,
@@ -132,6 +149,7 @@ export const scheduleDoesNotFit = defineCondition<Pick<Facts, 'detail'>>({
 
 export const backupUnchecked = defineCondition<{ readonly detail: string; readonly isDisabled: boolean }>({
   reason: 'backup_unchecked',
+  title: 'The daily backup is not confirmed',
   summary: 'The daily backup is disabled, or this user cannot check it.',
   severity: 'note',
   detail: getDetail,

@@ -10,11 +10,12 @@ import {
 } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { CommandResult, ExitWithStatus } from '../base/output';
+import { formatProblem } from '../status/problem-lines';
 import { OWNERS, withExecutable } from '../status/problems';
 import { type Target } from '../target/target';
 
 /** The result of one check, as it appears in the JSON output. */
-export interface Finding extends Pick<Due, 'remedies'> {
+export interface Finding extends Pick<Due, 'title' | 'remedies' | 'steps'> {
   /** A stable code that identifies the problem or the check. */
   readonly check: string;
   readonly state: 'ok' | 'fault';
@@ -52,6 +53,8 @@ export const toReportedFindings = (problems: readonly Due[]): Finding[] =>
     ...toOwnFinding(problem),
     state: STORAGE_REASONS.includes(problem.reason) ? 'fault' : 'ok',
     severity: problem.severity,
+    title: problem.title,
+    steps: problem.steps,
   }));
 
 const isFault = ({ state }: Finding): boolean => state === 'fault';
@@ -61,6 +64,13 @@ const LABELS: Readonly<Record<Verdict, string>> = { well: 'note', degraded: 'WAR
 function getLabel(finding: Finding): string {
   if (isFault(finding)) return 'FAULT';
   return finding.action ? LABELS[getVerdict([finding])] : 'ok';
+}
+
+/** A service's problem looks as it does in `status`. The doctor's own checks form a list of single lines. */
+function formatFinding(target: Target, { check, title, detail, action, steps }: Finding): string[] {
+  if (!action) return [`${check}: ${detail}`];
+  if (steps) return formatProblem(target, { reason: check, title, detail, action, steps });
+  return [`${check}: ${detail}`, `-> ${withExecutable(target, action)}`];
 }
 
 export interface Diagnosis {
@@ -76,10 +86,9 @@ export function buildReport(target: Target, all: readonly Finding[]): CommandRes
     (finding) => isFault(finding) || finding.severity === undefined || !faults.has(finding.check),
   );
   const isServiceWell = getVerdict(all) === 'well';
-  const lines = findings.flatMap((finding) => [
-    `${getLabel(finding).padEnd(7)}${finding.check}: ${finding.detail}`,
-    ...(finding.action ? [`       -> ${withExecutable(target, finding.action)}`] : []),
-  ]);
+  const lines = findings.flatMap((finding) =>
+    formatFinding(target, finding).map((line, i) => (i === 0 ? getLabel(finding) : '').padEnd(7) + line),
+  );
   if (!isServiceWell) lines.push('', 'The service is degraded and needs attention.');
   const failure = faults.size > 0 ? new ExitWithStatus(1) : undefined;
   return new CommandResult({ well: isServiceWell && !failure, findings }, lines.join('\n'), failure);

@@ -13,6 +13,7 @@ interface NodeFacts {
 
 export const proxyUnreachable = defineCondition<{ readonly url: string; readonly cause: string }>({
   reason: 'litellm_unreachable',
+  title: 'LiteLLM is not responding',
   summary: 'The proxy does not respond.',
   severity: 'broken',
   detail: ({ url, cause }) => `cannot reach ${url}: ${cause}`,
@@ -21,6 +22,7 @@ export const proxyUnreachable = defineCondition<{ readonly url: string; readonly
 
 export const notAProxy = defineCondition<{ readonly url: string; readonly status: number }>({
   reason: 'litellm_not_a_proxy',
+  title: 'The server is not LiteLLM',
   summary: 'The server is not LiteLLM.',
   severity: 'broken',
   detail: ({ url, status }) => `${url}/health/liveliness did not respond like a LiteLLM proxy (status ${status})`,
@@ -33,6 +35,7 @@ export const keyRejected = defineCondition<{
   readonly status: number;
 }>({
   reason: 'litellm_key_rejected',
+  title: 'LiteLLM rejects the key',
   summary: 'The proxy rejects the key.',
   severity: 'broken',
   detail: ({ hasKey, status }) =>
@@ -44,6 +47,7 @@ export const keyRejected = defineCondition<{
 
 export const hookMissing = defineCondition<{ readonly model: string; readonly isModelKnown: boolean }>({
   reason: 'litellm_hook_missing',
+  title: 'The hook is not routing',
   summary: 'The hook does not route the virtual model.',
   severity: 'broken',
   detail: ({ model, isModelKnown }) =>
@@ -86,6 +90,7 @@ function explainCallFailure(failure: CallFailure): { readonly what: string; read
 
 export const callFailed = defineCondition<CallFailure>({
   reason: 'litellm_call_failed',
+  title: 'The test call failed',
   summary: 'The test call failed.',
   severity: 'broken',
   detail: (failure) => `the call to ${failure.model} ${explainCallFailure(failure).what}`,
@@ -94,6 +99,7 @@ export const callFailed = defineCondition<CallFailure>({
 
 export const nodeTokenRejected = defineCondition<{ readonly url: string }>({
   reason: 'node_token',
+  title: 'The node requires its token',
   summary: 'The node requires its token.',
   severity: 'broken',
   detail: ({ url }) => `the node at ${url} requires a valid token`,
@@ -102,6 +108,7 @@ export const nodeTokenRejected = defineCondition<{ readonly url: string }>({
 
 export const nodeUnreachable = defineCondition<{ readonly url: string; readonly cause: string }>({
   reason: 'node_unreachable',
+  title: 'The node is not responding',
   summary: 'The node does not respond.',
   severity: 'broken',
   detail: ({ url, cause }) => `cannot read the status of the node at ${url}: ${cause}`,
@@ -115,6 +122,7 @@ export const nodeUnreachable = defineCondition<{ readonly url: string; readonly 
 
 export const rankingLate = defineCondition<{ readonly model: string }>({
   reason: 'litellm_ranking_late',
+  title: 'The ranking arrived too late',
   summary: 'The ranking arrived too late.',
   severity: 'broken',
   detail: ({ model }) => `the node ranked the call too late, so it went to the default model, ${model}`,
@@ -125,6 +133,7 @@ export const rankingLate = defineCondition<{ readonly model: string }>({
 
 export const notRouted = defineCondition<{ readonly model: string; readonly reason: string; readonly url: string }>({
   reason: 'litellm_not_routed',
+  title: 'The hook did not reach this node',
   summary: 'The hook did not reach this node.',
   severity: 'broken',
   detail: ({ model, reason }) => `the call went to ${model} (reason: ${reason}) without a ranking from this node`,
@@ -140,6 +149,7 @@ export const notRouted = defineCondition<{ readonly model: string; readonly reas
 
 export const rankingGuessed = defineCondition<NodeFacts & { readonly detail: string }>({
   reason: 'litellm_routing',
+  title: 'The node cannot rank models yet',
   summary: 'The node has too little data to rank.',
   severity: 'note',
   detail: ({ detail }) => detail,
@@ -154,6 +164,7 @@ export const rankingGuessed = defineCondition<NodeFacts & { readonly detail: str
 
 export const reportDiscarded = defineCondition<NodeFacts & { readonly causes: readonly string[] }>({
   reason: 'litellm_report_discarded',
+  title: 'The report was not stored',
   summary: 'The node did not store the report.',
   severity: 'broken',
   detail: ({ causes }) => `the node received the report but did not store it (${causes.join(', ')})`,
@@ -169,6 +180,7 @@ export const reportDiscarded = defineCondition<NodeFacts & { readonly causes: re
 
 export const reportMissing = defineCondition<{ readonly waitS: number }>({
   reason: 'litellm_report_missing',
+  title: 'No report arrived',
   summary: 'The node received no report.',
   severity: 'broken',
   detail: ({ waitS }) => `the node received no report within ${waitS} s`,

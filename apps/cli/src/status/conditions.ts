@@ -3,6 +3,7 @@ import { defineCondition } from '@secagg/conditions';
 
 export const maintainerStopped = defineCondition({
   reason: 'maintainer_stopped',
+  title: 'The maintainer is not running',
   summary: '[The maintainer](fleet.md#the-maintainer) is installed on this machine, but is not running.',
   severity: 'due',
   detail: () => 'the maintainer on this machine is not running, so nothing is admitted or renewed',
@@ -16,6 +17,7 @@ export const maintainerStopped = defineCondition({
 
 export const maintainerAbsent = defineCondition({
   reason: 'maintainer_stopped',
+  title: 'The maintainer is not running',
   summary: 'A maintainer has run in this fleet directory without systemd, but none is running now.',
   severity: 'due',
   detail: () => 'the maintainer of this fleet directory is not running, so nothing is admitted or renewed here',
@@ -31,6 +33,7 @@ export const maintainerAbsent = defineCondition({
 
 export const maintainerFailing = defineCondition({
   reason: 'maintainer_failing',
+  title: 'The maintainer is failing',
   summary: 'The maintainer on this machine keeps exiting, is stuck, or has failed in its latest pass.',
   severity: 'due',
   detail: ({ cause }: { cause: string }) => `the maintainer on this machine is failing: ${cause}`,
@@ -51,6 +54,7 @@ interface MissingProtections {
 
 export const protectionsMissing = defineCondition({
   reason: 'protections_missing',
+  title: 'Recommended protections are missing',
   summary:
     'A cluster lacks a protection of the recommended fleet, and you have not declined it. ' +
     '[Convert the cluster](upgrading.md#convert-a-cluster).',

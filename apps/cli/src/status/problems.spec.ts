@@ -62,13 +62,21 @@ it('omits npx from a command that the reader passes on', () => {
       findTarget(),
       'To do',
       listNodeProblems(findTarget(), { fleet: 'other', due } as RouterNodeStatus),
-    ).at(-1),
-  ).toContain('to renew it (secagg fleet renew); list them (npx secagg names)');
+    ).slice(2),
+  ).toEqual([
+    '  example: Example',
+    '    - cause',
+    "    -> ask the fleet's authority to renew it",
+    '         secagg fleet renew',
+    '    Other options:',
+    '      - list them',
+    '          npx secagg names',
+  ]);
 });
 
 it('starts a command with npx if the reader used npx', () => {
   mockNpx(directory);
-  expect(formatProblems(findTarget(), 'To do', [RENEW]).at(-1)).toContain('(npx secagg example)');
+  expect(formatProblems(findTarget(), 'To do', [RENEW]).at(-1)).toMatch(/^ +npx secagg example$/);
 });
 
 it.each([

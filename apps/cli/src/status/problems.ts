@@ -40,8 +40,8 @@ function renderForReader(
 ): Due {
   if (!problem.remedies?.every(({ actor }) => ACTORS.includes(actor))) return problem;
   const remedies = (problem.remedies as readonly Remedy[]).map((remedy) => adaptRemedy(target, remedy, selection));
-  const { reason, severity, detail, cluster } = problem;
-  const condition = { reason, severity, detail, remedies, supersedes: [] };
+  const { reason, title, severity, detail, cluster } = problem;
+  const condition = { reason, title, severity, detail, remedies, supersedes: [] };
   return { ...renderCondition(condition, { actors, quote: shellQuote }), cluster };
 }
 
@@ -75,6 +75,10 @@ export function listFleetProblems(target: Target, { fleet, due, clusters, contac
     );
 }
 
+/** Returns what replaces `secagg` in a command for the reader. */
+export const getCommandStart = (target: Target): string =>
+  target.selection.fleetOrigin === 'option' ? target.select(getExecutable()) : getExecutable();
+
 /** Matches the start of a command, together with any request to another party that precedes it. */
 const COMMAND_START = /(\bask the .*?)?\(secagg /g;
 
@@ -83,7 +87,7 @@ const COMMAND_START = /(\bask the .*?)?\(secagg /g;
  * command after a request is unchanged, because another party may run it on another machine.
  */
 export function withExecutable(target: Target, action: string): string {
-  const start = target.selection.fleetOrigin === 'option' ? target.select(getExecutable()) : getExecutable();
+  const start = getCommandStart(target);
   return action.replace(COMMAND_START, (text, request?: string) => (request ? text : `(${start} `));
 }
 

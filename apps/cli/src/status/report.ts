@@ -1,9 +1,9 @@
 /** The parts that the status reports of all services share. */
 import { type Overview } from '@secagg/client';
 import { type Due } from '@secagg/coordinator-api';
-import { formatAction, getVerdict } from '@secagg/conditions';
+import { getVerdict } from '@secagg/conditions';
 import { CommandResult, ExitWithStatus } from '../base/output';
-import { withExecutable } from './problems';
+import { formatProblem } from './problem-lines';
 import { type Target } from '../target/target';
 
 const DEGRADED = 2;
@@ -22,9 +22,9 @@ export function buildReport<Status extends object>(
 
 export const formatProblems = (target: Target, title: string, problems: readonly Due[]): string[] => [
   ...(problems.length > 0 ? ['', `${title}:`] : []),
-  ...problems.flatMap((problem) => [
-    `  ${problem.reason}: ${problem.detail}`,
-    `    -> ${withExecutable(target, formatAction(problem))}`,
+  ...problems.flatMap((problem, i) => [
+    ...(i > 0 ? [''] : []),
+    ...formatProblem(target, problem).map((line) => `  ${line}`),
   ]),
 ];
 

@@ -29,7 +29,7 @@ import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header'
 import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { Table } from '@secagg/dashboard/parts/table';
-import { type DueItem } from '@secagg/dashboard/parts/verdict';
+import { type DueItem } from '@secagg/dashboard/parts/problems';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 
 const OVERVIEW_POLL_MS = 3000;
@@ -220,8 +220,13 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
 
 /** Lists the required actions, labelled by cluster if there is more than one cluster. */
 const listDueItems = ({ due, clusters, executable }: Overview): DueItem[] =>
-  due.map(({ cluster, command, ...problem }) => {
-    const item = { ...problem, command: command && withExecutable(command, executable) };
+  due.map(({ cluster, command, steps, ...problem }) => {
+    const adapt = (own: string | null): string | null => own && withExecutable(own, executable);
+    const item = {
+      ...problem,
+      command: adapt(command),
+      steps: steps?.map((step) => (step.is_own ? { ...step, command: adapt(step.command) } : step)),
+    };
     const about = clusters.length > 1 ? clusters.find((entry) => entry.cluster === cluster) : undefined;
     return about ? { ...item, of: getClusterName(about) } : item;
   });

@@ -1,11 +1,12 @@
 /** The top of the page: the fleet's verdict, its latest result, and the steps that lead to a first one. */
 import { type ListedRound, type Overview } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { formatRelativeTime } from '@secagg/dashboard/parts/format';
+import { formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { PrivacyNotes } from '@secagg/dashboard/parts/notes';
 import { Command } from '@secagg/dashboard/parts/panel';
-import { type DueItem, toSentence, Verdict } from '@secagg/dashboard/parts/verdict';
+import { type DueItem } from '@secagg/dashboard/parts/problems';
+import { Verdict } from '@secagg/dashboard/parts/verdict';
 import { type JSX } from 'preact';
 import { FleetCommand } from './fleet-command';
 import { RoundLink } from './round-link';

@@ -2,10 +2,9 @@
 import { describeDecline } from '@secagg/conditions';
 import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { formatDate, formatRelativeTime } from '@secagg/dashboard/parts/format';
+import { formatDate, formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
-import { toSentence } from '@secagg/dashboard/parts/verdict';
 import { FleetCommand } from './fleet-command';
 
 type RouterRow = ClusterRouters['routers'][number];

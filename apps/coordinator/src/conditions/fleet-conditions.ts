@@ -40,6 +40,7 @@ const describeNeed = ({ needed, absent }: FirstSteps): string =>
 
 export const noRouters = defineCondition({
   reason: 'no_routers',
+  title: 'No router has joined yet',
   summary: 'No router has joined yet.',
   severity: 'broken',
   detail: (facts: FirstSteps) => `no router has been admitted yet, and ${describeNeed(facts)}`,
@@ -49,6 +50,7 @@ export const noRouters = defineCondition({
 
 export const fleetForming = defineCondition({
   reason: 'fleet_forming',
+  title: 'The fleet is waiting for members',
   summary: 'A new fleet is waiting for more of its nodes to join.',
   severity: 'broken',
   detail: (facts: FirstSteps) =>
@@ -59,6 +61,7 @@ export const fleetForming = defineCondition({
 
 export const approval = defineCondition({
   reason: 'approval',
+  title: 'An approval is pending',
   summary: 'A party is waiting for approval.',
   severity: 'due',
   detail: ({ names }: { names: readonly string[] }) =>
@@ -83,6 +86,7 @@ const REPLACE_CANDIDATES: Remedy = {
 
 export const noEpoch = defineCondition({
   reason: 'no_epoch',
+  title: 'There is no committee',
   summary: 'Too few candidates are running to form a committee.',
   severity: 'broken',
   detail: ({ missing }: { missing: readonly string[]; needed: number }) =>
@@ -110,6 +114,7 @@ interface RejectedSeats {
 
 export const seatsRejected = defineCondition({
   reason: 'seats_rejected',
+  title: 'Candidates reject their seats',
   summary: 'Committee candidates are running, but reject their seats. The status of each node has the cause.',
   severity: ({ hasCommittee }: RejectedSeats) => (hasCommittee ? 'due' : 'broken'),
   detail: ({ count, names, hasCommittee }) =>
@@ -162,6 +167,7 @@ function adviseOnSilentMembers({ count, certified, canDecide }: FailingMembers):
 
 export const membersSilent = defineCondition({
   reason: 'members_silent',
+  title: 'Committee members are not responding',
   summary: 'Committee members have stopped polling.',
   severity: ({ canDecide }: FailingMembers) => (canDecide ? 'due' : 'broken'),
   detail: ({ count, members, names }) =>
@@ -171,6 +177,7 @@ export const membersSilent = defineCondition({
 
 export const membersIdle = defineCondition({
   reason: 'members_idle',
+  title: 'Committee members are not reporting',
   summary: 'Committee members poll, but do not report on rounds.',
   severity: ({ canDecide }: FailingMembers) => (canDecide ? 'due' : 'broken'),
   detail: ({ count, members, names }) =>
@@ -195,6 +202,7 @@ interface EmptySeat {
 
 export const seatEmpty = defineCondition({
   reason: 'seat_empty',
+  title: 'The committee has an empty seat',
   summary: 'The committee has [an empty seat](rounds.md).',
   severity: 'due',
   detail: ({ seats, missing, certified, isAtQuorum }: EmptySeat) =>
@@ -219,6 +227,7 @@ interface OutgrownCommittee {
 
 export const smallCommittee = defineCondition({
   reason: 'small_committee',
+  title: 'The committee is small',
   summary: 'Ten or more routers of several owners have [a small committee](fleet.md#defaults-for-named-nodes).',
   severity: 'note',
   detail: ({ routers, threshold }: OutgrownCommittee) =>
@@ -247,6 +256,7 @@ const START_MAINTAINER: Remedy = {
 
 export const renewalsMissing = defineCondition({
   reason: 'renewals_missing',
+  title: 'A renewal was missed',
   summary: '[The maintainer](fleet.md#the-maintainer) has missed a renewal of the freshness statement.',
   severity: 'note',
   detail: ({ issuedAtMs, stopsAtMs }: { issuedAtMs: number; stopsAtMs: number }) =>
@@ -257,6 +267,7 @@ export const renewalsMissing = defineCondition({
 
 export const freshnessEnds = defineCondition({
   reason: 'freshness_ends',
+  title: 'The freshness statement expires soon',
   summary: 'Less than three sevenths of the lifetime of the freshness statement remain. Its expiry stops all rounds.',
   severity: 'due',
   detail: ({ stopsAtMs }: { stopsAtMs: number }) =>
@@ -266,6 +277,7 @@ export const freshnessEnds = defineCondition({
 
 export const freshnessKeyEnds = defineCondition({
   reason: 'freshness_key_ends',
+  title: 'The online key expires soon',
   summary: '[The online key](fleet.md#keeping-documents-fresh) that signs the freshness statements expires soon.',
   severity: 'due',
   detail: ({ endsMs }: { endsMs: number }) =>
@@ -281,6 +293,7 @@ export const freshnessKeyEnds = defineCondition({
 
 export const endsSoon = defineCondition({
   reason: 'ends_soon',
+  title: 'A fleet document expires soon',
   summary: 'The policy or the roster expires soon.',
   severity: 'due',
   detail: ({ document, endsMs }: { document: string; endsMs: number }) =>
@@ -290,6 +303,7 @@ export const endsSoon = defineCondition({
 
 export const certificateEnds = defineCondition({
   reason: 'certificate_ends',
+  title: 'A certificate needs renewal',
   summary: 'Certificates have expired, or expire soon.',
   severity: 'due',
   detail: ({ ending }: { ending: readonly { id: string; not_after_ms: number }[] }) =>

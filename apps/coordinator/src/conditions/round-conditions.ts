@@ -27,6 +27,7 @@ const ALLOW_MORE_TIME: readonly Remedy[] = [
 
 export const insufficientParticipants = defineCondition<Shortfall>({
   reason: 'insufficient_participants',
+  title: 'Too few routers contributed',
   summary: 'The last round aborted, because too few routers contributed.',
   severity: 'due',
   detail: ({ declined }) =>
@@ -39,6 +40,7 @@ export const insufficientParticipants = defineCondition<Shortfall>({
 
 export const modeRemoved = defineCondition({
   reason: 'policy',
+  title: 'The policy does not allow the last round',
   summary: 'The last round aborted, because it summed reward signals without signed pairs.',
   severity: 'note',
   detail: () => 'the round had no signed pairs, which this release requires for reward signals',
@@ -47,6 +49,7 @@ export const modeRemoved = defineCondition({
 
 export const noValidProposal = defineCondition({
   reason: 'no_valid_proposal',
+  title: 'The committee did not agree',
   summary: 'The committee did not agree on the contributions of the last round.',
   severity: 'due',
   detail: () => 'the committee did not agree on a set of contributions in time',
@@ -57,6 +60,7 @@ export const noValidProposal = defineCondition({
 
 export const coordinatorRestored = defineCondition({
   reason: 'coordinator_restored',
+  title: 'A restore aborted the last round',
   summary: 'The last round aborted, because the coordinator was restored.',
   severity: 'note',
   detail: () => 'the coordinator was restored from a backup',
@@ -65,6 +69,7 @@ export const coordinatorRestored = defineCondition({
 
 export const undecided = defineCondition({
   reason: 'undecided',
+  title: 'The last round is undecided',
   summary: 'Too few committee members voted on the last round.',
   severity: 'due',
   detail: () => 'the committee did not reach a quorum in time',
@@ -73,6 +78,7 @@ export const undecided = defineCondition({
 
 export const implausible = defineCondition({
   reason: 'implausible',
+  title: 'An implausible result was withheld',
   summary: 'The last result was withheld, because honest nodes could not have produced it.',
   severity: 'due',
   detail: () => 'the result was withheld because honest nodes could not have produced these sums',
@@ -112,6 +118,7 @@ function adviseOnEmptyRound({ isClosed, excuse }: EmptyRound): Remedy {
 
 export const allWithheld = defineCondition({
   reason: 'all_withheld',
+  title: 'Every value was withheld',
   summary: 'No model–task pair had enough requests in the last round.',
   severity: ({ excuse }: EmptyRound) => (excuse ? 'note' : 'due'),
   detail: ({ isClosed }) =>
@@ -123,6 +130,7 @@ export const allWithheld = defineCondition({
 
 export const noNoise = defineCondition({
   reason: 'no_noise',
+  title: 'Exact values were published',
   summary: 'A round published exact values, so there is no privacy guarantee.',
   severity: 'note',
   detail: ({ round }: { round: number }) =>
@@ -139,6 +147,7 @@ interface MissingPeriods {
 
 export const noPeriods = defineCondition({
   reason: 'no_periods',
+  title: 'A round can expose one router',
   summary: "The cluster has no [periods](rounds.md#periods), so an extra round can publish one router's totals.",
   severity: 'note',
   detail: ({ detail }: MissingPeriods) => detail,

@@ -18,6 +18,7 @@ export const DIAGNOSE_NODE: Remedy = {
 
 export const rosterTooSmall = defineCondition({
   reason: 'roster_too_small',
+  title: 'The cluster has too few routers',
   summary: 'The cluster has fewer routers than a round needs.',
   severity: 'broken',
   detail: ({ needed, admitted }: { needed: number; admitted: number }) =>
@@ -104,16 +105,28 @@ function describeMixedShortage(facts: MixedShortage): string {
   return `a round needs ${facts.needed} routers, but ${facts.available} of ${facts.admitted} can contribute: ${clauses.join(', ')}`;
 }
 
+/** Each cause may need its own fix, so the recommended action has a step for each. */
+function adviseOnShortage(facts: MixedShortage): Remedy[] {
+  const lists = listCauses(facts).map(({ remedies }) => remedies);
+  const fixes = lists.flatMap((remedies) => remedies.slice(0, 1));
+  return [
+    ...fixes.map((fix, i) => (i === 0 ? fix : { ...fix, text: `then ${fix.text}` })),
+    ...lists.flatMap((remedies) => remedies.slice(1)),
+  ];
+}
+
 export const tooFewRouters = defineCondition({
   reason: 'too_few_routers',
+  title: 'Too few routers can contribute',
   summary: 'Fewer routers can contribute than a round needs, because the others are not connected or decline rounds.',
   severity: 'broken',
   detail: describeMixedShortage,
-  remedies: (facts) => listCauses(facts).flatMap(({ remedies }) => remedies),
+  remedies: adviseOnShortage,
 });
 
 export const routersExhausted = defineCondition({
   reason: 'routers_exhausted',
+  title: 'Some nodes have no budget left',
   summary:
     "Some nodes' own privacy budgets cannot pay for the next round, but rounds continue. This is a note while a " +
     'spare router remains.',
@@ -125,6 +138,7 @@ export const routersExhausted = defineCondition({
 
 export const routersConnecting = defineCondition({
   reason: 'routers_connecting',
+  title: 'Routers are still reconnecting',
   summary: 'The coordinator has just started, and too few routers have reconnected.',
   severity: 'due',
   detail: describeShortage,
@@ -133,6 +147,7 @@ export const routersConnecting = defineCondition({
 
 export const routersMissing = defineCondition({
   reason: 'routers_missing',
+  title: 'Some routers are not connected',
   summary: 'Some routers are not connected, but rounds continue. This is a note while a spare router remains.',
   severity: ({ hasSpare }: Shortage & { readonly hasSpare: boolean }) => (hasSpare ? 'note' : 'due'),
   detail: ({ needed, connected, admitted, missing, hasSpare }) =>
@@ -156,6 +171,7 @@ const MAX_ABSENT_NAMES = 10;
 
 export const roundLacksRouters = defineCondition({
   reason: 'round_lacks_routers',
+  title: 'The last round lacks some routers',
   summary: 'The last published round [lacks some routers](monitoring.md#missing-routers).',
   severity: 'note',
   detail: ({ round, count, names }: Absence) =>
@@ -165,6 +181,7 @@ export const roundLacksRouters = defineCondition({
 
 export const routersMissRounds = defineCondition({
   reason: 'routers_miss_rounds',
+  title: 'Connected routers are missing rounds',
   summary:
     'A connected router that has contributed before [missed the last two rounds](monitoring.md#missing-routers).',
   severity: 'due',
@@ -179,6 +196,7 @@ export const routersMissRounds = defineCondition({
 
 export const nodesRetainTooLittle = defineCondition({
   reason: 'nodes_retain_too_little',
+  title: 'Nodes delete their data too early',
   summary: 'No round becomes due, because some nodes retain their data for less than [a period](rounds.md#periods).',
   severity: 'due',
   detail: ({ count, names, periodMs }: { count: number; names: readonly string[]; periodMs: number }) =>
@@ -194,6 +212,7 @@ export const nodesRetainTooLittle = defineCondition({
 
 export const routersDecline = defineCondition({
   reason: 'routers_decline',
+  title: 'Nodes declined the last round',
   summary: "Nodes declined the last round, because it exceeds their owners' limits.",
   severity: 'due',
   detail: ({ limits, absent }: { limits: readonly string[]; absent: string }) =>
@@ -218,6 +237,7 @@ interface MissingConsent {
 
 export const consentMissing = defineCondition<MissingConsent>({
   reason: 'consent_missing',
+  title: 'Members have not consented',
   summary: 'Nodes decline every round, because their owners have not [accepted weaker terms](fleet.md#weaken-a-term).',
   severity: ({ blocksRounds }) => (blocksRounds ? 'broken' : 'due'),
   detail: ({ count, names }) =>
@@ -232,6 +252,7 @@ export const consentMissing = defineCondition<MissingConsent>({
 
 export const invalidInputs = defineCondition({
   reason: 'invalid_inputs',
+  title: 'A router sent an invalid input',
   summary: 'A router [sent an invalid input](malicious-routers.md#respond-to-an-invalid-input).',
   severity: 'due',
   detail: ({ names }: { names: readonly string[] }) =>
@@ -254,6 +275,7 @@ interface ProvenMisbehaviour {
 
 export const misbehaviourProven = defineCondition({
   reason: 'misbehaviour_proven',
+  title: 'There is evidence of misbehaviour',
   summary:
     'The coordinator has evidence against a party, which a copied or restored node also causes. This clears after ' +
     'seven days, or when the party is revoked.',
@@ -262,11 +284,12 @@ export const misbehaviourProven = defineCondition({
     `the coordinator has evidence of misbehaviour (${kinds.join(', ')}) against ` +
     `${count === 1 ? '1 party' : `${count} parties`}${formatList(names)}`,
   remedies: () => [
-    { actor: 'authority', text: 'revoke a party that you no longer trust, or wait seven days for this to clear' },
     {
       actor: 'operator',
-      text: 'review the evidence with its owner first, because a copied or restored node also causes evidence',
+      text: 'review the evidence with its owner, because a copied or restored node also causes evidence',
       command: ['evidence', 'list'],
     },
+    { actor: 'authority', text: 'or wait seven days for this to clear' },
+    { actor: 'authority', text: 'or revoke a party that is no longer trusted' },
   ],
 });

@@ -26,6 +26,7 @@ const SIGN_LARGER_BUDGET: Remedy = { actor: 'authority', text: 'alternatively, s
 
 export const readyForRound = defineCondition({
   reason: 'ready_for_round',
+  title: 'No round is scheduled',
   summary: 'Enough routers are waiting, but only the operator starts rounds.',
   severity: 'note',
   detail: ({ waiting }: { cluster: string; waiting: number }) =>
@@ -46,6 +47,7 @@ const describeDeferral = ({ cause }: Deferred): string => `the next round is def
 
 /** @param fix Removes the cause, because waiting alone would only repeat the deferral. */
 const declareDeferral = (fix: string) => ({
+  title: 'The next round is deferred',
   severity: 'due' as const,
   detail: describeDeferral,
   remedies: ({ cluster, canStart }: Deferred): Remedy[] => [
@@ -81,6 +83,7 @@ export const deferredForBudget = defineCondition({
 
 export const lowTraffic = defineCondition({
   reason: 'low_traffic',
+  title: 'The fleet has little traffic',
   summary: 'The period is longer than usual, because [the fleet is quiet](rounds.md#quiet-fleets).',
   severity: 'note',
   detail: describeDeferral,
@@ -114,6 +117,7 @@ function chooseOverdueRemedy(facts: Overdue): Remedy {
 
 export const resultOverdue = defineCondition({
   reason: 'result_overdue',
+  title: 'The result is overdue',
   summary: 'A result is 15 minutes late, or rounds have failed repeatedly, and no other `broken` problem explains it.',
   severity: 'broken',
   detail: (facts: Overdue) => `the next result is overdue, because ${describeOverdue(facts)}`,
@@ -122,6 +126,7 @@ export const resultOverdue = defineCondition({
 
 export const scheduleFinished = defineCondition({
   reason: 'schedule_finished',
+  title: 'All planned rounds are published',
   summary: 'A vector cluster has published all of its planned rounds.',
   severity: 'note',
   detail: ({ rounds }: { cluster: string; rounds: number }) =>
@@ -146,6 +151,7 @@ interface Exhausted {
 
 export const budgetExhausted = defineCondition({
   reason: 'budget_exhausted',
+  title: 'The privacy budget is exhausted',
   summary: '[The privacy budget](rounds.md#the-budget-and-the-schedule) cannot pay for another round.',
   severity: ({ blocksRound }: Exhausted) => (blocksRound ? 'broken' : 'due'),
   detail: ({ isSpent, availableAt }) =>
@@ -156,6 +162,7 @@ export const budgetExhausted = defineCondition({
 
 export const budgetEnds = defineCondition({
   reason: 'budget_ends',
+  title: 'The privacy budget is running out',
   summary: 'The privacy budget will run out at the current rate.',
   severity: 'note',
   detail: ({ date }: { date: string }) => `the privacy budget is projected to run out on ${date}`,
@@ -170,6 +177,7 @@ export interface ScheduleMisfit {
 
 export const scheduleExceedsBudget = defineCondition({
   reason: 'schedule',
+  title: 'The schedule does not fit the budget',
   summary: 'The schedule does not fit the privacy budget.',
   severity: 'due',
   detail: ({ detail }: ScheduleMisfit) => detail,
@@ -179,6 +187,7 @@ export const scheduleExceedsBudget = defineCondition({
 
 export const periodCutShort = defineCondition({
   reason: 'pairs_closed',
+  title: 'Requests stay encrypted',
   summary: 'Every model stays encrypted, because nodes retain less than the lengthened period.',
   severity: 'due',
   detail: ({ gap }: { gap: string; longestMs: number }) => gap,
@@ -208,6 +217,7 @@ interface ClosedPairs {
 
 export const pairsClosed = defineCondition({
   reason: 'pairs_closed',
+  title: 'Requests stay encrypted',
   summary: 'Even [the longest period](rounds.md#quiet-fleets) leaves most requests encrypted.',
   severity: ({ isUseless }: ClosedPairs) => (isUseless ? 'due' : 'note'),
   detail: ({ longestMs, threshold, carries }) =>

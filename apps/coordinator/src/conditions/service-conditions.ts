@@ -4,6 +4,7 @@ import { DAY_MS } from '@secagg/dp-noise/internal';
 
 export const shuttingDown = defineCondition({
   reason: 'shutting_down',
+  title: 'The coordinator is shutting down',
   summary: 'The coordinator is shutting down.',
   severity: 'broken',
   detail: () => 'the service is shutting down',
@@ -12,6 +13,7 @@ export const shuttingDown = defineCondition({
 
 export const storeUnwritable = defineCondition({
   reason: 'store_unwritable',
+  title: 'Data cannot be stored',
   summary: 'The coordinator cannot write its journal. Check the disk or the database.',
   severity: 'broken',
   detail: () => 'the journal is not writable',
@@ -20,6 +22,7 @@ export const storeUnwritable = defineCondition({
 
 export const outcomeNotStored = defineCondition({
   reason: 'outcome_not_stored',
+  title: 'Rounds are paused',
   summary:
     "A cluster's rounds are [paused](storage.md#if-a-result-cannot-be-stored) until an earlier outcome is stored.",
   severity: 'broken',
@@ -38,6 +41,7 @@ export const outcomeNotStored = defineCondition({
 
 export const sessionSettingsLost = defineCondition({
   reason: 'session_settings_lost',
+  title: 'The database pooler is incompatible',
   summary:
     'A pooler in transaction mode discards the settings of the database sessions. Switch it to session mode, and ' +
     'restart the coordinator.',
@@ -65,6 +69,7 @@ interface ClockError {
 
 export const clockOff = defineCondition({
   reason: 'clock_off',
+  title: 'The clocks disagree',
   summary: "The coordinator's clock differs from most nodes' by more than [the policy tolerates](#network-and-clocks).",
   severity: 'broken',
   detail: ({ aheadMs, toleranceMs, count, nodes }: ClockError) =>
@@ -80,6 +85,7 @@ export const clockOff = defineCondition({
 
 export const planConflict = defineCondition({
   reason: 'plan_conflict',
+  title: 'The plan violates the policy',
   summary:
     "A cluster's plan violates the policy, so that cluster runs no rounds. Change one of them before you restart, " +
     'or the coordinator exits with status 78.',
@@ -99,6 +105,7 @@ export const planConflict = defineCondition({
 
 export const clusterUnconverted = defineCondition({
   reason: 'cluster_unconverted',
+  title: 'The cluster must be converted',
   summary: 'A cluster of reward signals has no signed pairs, so it runs no rounds until you convert it.',
   severity: 'due',
   detail: () =>
@@ -111,6 +118,7 @@ export const clusterUnconverted = defineCondition({
 
 export const notPlanned = defineCondition({
   reason: 'not_planned',
+  title: 'A cluster has no plan',
   summary: "The coordinator's configuration lacks a cluster of the policy.",
   severity: 'due',
   detail: () => 'the policy lists a cluster that this coordinator has no plan for',
@@ -137,6 +145,7 @@ const SMALLER_ROUND = {
 
 export const roundTooSmall = defineCondition({
   reason: 'round_too_small',
+  title: 'A round cannot include every router',
   summary: 'A round cannot include every router, because of `maxParticipants` or its size.',
   severity: ({ cause }: RoundLimit) => (cause === 'setting' ? 'note' : 'due'),
   detail: ({ limit, routers, cause }) =>
@@ -166,6 +175,7 @@ interface Retention {
 
 export const retentionTooShort = defineCondition({
   reason: 'retention_too_short',
+  title: 'Rounds are deleted too early',
   summary: 'The coordinator deletes rounds that the detection of regressions needs.',
   severity: 'note',
   detail: ({ setting, retentionMs, purpose, rounds, intervalMs }: Retention) =>
@@ -179,6 +189,7 @@ export const retentionTooShort = defineCondition({
 
 export const historyRecovering = defineCondition({
   reason: 'regression_history_incomplete',
+  title: 'The regression history is incomplete',
   summary: 'The coordinator is still reading the rounds of an earlier release.',
   severity: 'note',
   detail: () =>
@@ -188,6 +199,7 @@ export const historyRecovering = defineCondition({
 
 export const historyRestored = defineCondition({
   reason: 'regression_history_incomplete',
+  title: 'The regression history is incomplete',
   summary: "The regression report may lack rounds, because the coordinator's database was restored.",
   severity: 'note',
   detail: ({ firstRound }: { firstRound: number }) =>

@@ -21,6 +21,9 @@ import { type JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { listUnpublishedRows } from './unpublished-rows';
 
+const ROWS_NOTE =
+  "A row appears here if the fleet's table lacks it, one of its measures, or your part of its requests.";
+
 const POLL_MS = 5000;
 /** A phone has space for one more column, and the fleet most often lacks these measures. */
 const PREFERRED_COLUMNS: readonly ColumnName[] = ['quality_score', 'cost_efficiency'];
@@ -81,13 +84,14 @@ function Values({ rows, omitted, hasResult }: ValuesProps): JSX.Element {
         rows={groupByTask(rows, BUSIEST_FIRST).flat()}
         keyOf={getRowKey}
         groupOf={needsGroups(rows) ? getGroupTitle : undefined}
-        columns={[{ title: 'Model', kind: 'head', cell: ({ name }) => name }, ...buildValueColumns(columns, primary)]}
+        columns={[
+          { title: 'Model', kind: 'head', note: hasResult ? ROWS_NOTE : undefined, cell: ({ name }) => name },
+          ...buildValueColumns(columns, primary),
+        ]}
       />
       <p class="note">
-        These values come only from your gateway.{' '}
-        {hasResult
-          ? "A row appears here if the fleet's table lacks it, one of its measures, or your part of its requests."
-          : 'The fleet has no values to compare them with yet.'}
+        These values come only from your gateway.
+        {hasResult ? '' : ' The fleet has no values to compare them with yet.'}
         {omitted > 0 ? ` Further model–task pairs that are not listed: ${formatCount(omitted)}.` : ''}
       </p>
       <Footnotes>

@@ -7,7 +7,7 @@ import {
   type UsageReport,
 } from '@secagg/client';
 import { type Recommendations } from '@secagg/comparison';
-import { arrangeProblems, isRouting, listAccountLines } from '@secagg/conditions';
+import { arrangeProblems, isRouting } from '@secagg/conditions';
 import { type Problem, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { type FleetRow } from '@secagg/dashboard/models/fleet-rows';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
@@ -15,7 +15,8 @@ import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
 import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
 import { Details } from '@secagg/dashboard/parts/panel';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
+import { type DueItem } from '@secagg/dashboard/parts/problems';
+import { Verdict } from '@secagg/dashboard/parts/verdict';
 import { listPublishedKeys, type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { ConnectionPanel } from './connection-panel';
@@ -29,6 +30,7 @@ import { FleetPanels, SLOW_POLL_MS } from './fleet-panels';
 import { chooseSummaries, describeCaveat, describeMembership, describeSchedule } from './headline-wording';
 import { OwnComparisonTable } from './own-comparison';
 import { OwnValuesPanel } from './own-values-panel';
+import { PeriodSummary } from './period-summary';
 import './features/features.css';
 import './router-page.css';
 
@@ -67,11 +69,7 @@ export function RouterPage({ session, onLogOut, onExpired, onToggleZone }: PageP
       due={leading}
       isAway={problem !== undefined}
     >
-      {listAccountLines(status).map((line) => (
-        <p key={line} class="since account">
-          {renderInlineCode(line)}
-        </p>
-      ))}
+      <PeriodSummary status={status} />
       <p class="since">
         {renderInlineCode(describeSchedule(status))} {describeMembership(status, now)}
       </p>
@@ -143,6 +141,7 @@ const listDueItems = ({ due = [] }: RouterNodeStatus, isOpen: boolean): DueItem[
 
 const unauthenticatedNote: DueItem = {
   reason: 'no_login',
+  title: 'This page has no login',
   severity: 'note',
   detail: 'Any process that can reach this node can read this data.',
   action: 'Set tokenFile (SECAGG_TOKEN_FILE) to require a login.',

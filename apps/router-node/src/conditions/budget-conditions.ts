@@ -41,6 +41,7 @@ function adviseOnEnd({ signedRho, signedDays, hasOtherMode }: EndingBudget): Rem
 
 export const budgetEnds = defineCondition<EndingBudget>({
   reason: 'budget_ends',
+  title: 'The privacy budget is running out',
   summary:
     "The node's own privacy budget [will block a round](rounds.md#the-budget-forecast) within seven days. This is " +
     'a note unless it blocks the next round.',

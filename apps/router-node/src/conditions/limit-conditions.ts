@@ -24,6 +24,7 @@ function adviseOnNodeLimit(facts: NodeLimit): Remedy[] {
 /** A busy node that samples its requests is healthy. */
 export const nodeLimitReached = defineCondition<NodeLimit & { omitted: number }>({
   reason: 'node_limit_reached',
+  title: "This node's limits excluded requests",
   summary: "The node's own limits [excluded requests](rounds.md#busy-gateways) that the fleet would have counted.",
   severity: 'note',
   detail: (facts) =>
@@ -37,6 +38,7 @@ export const nodeLimitReached = defineCondition<NodeLimit & { omitted: number }>
 
 export const storeFull = defineCondition<{ cluster: string }>({
   reason: 'store_full',
+  title: 'The store is full',
   summary: 'The pairs share a full store, because the fleet has no [quotas](rounds.md#quotas). This raises epsilon.',
   severity: 'note',
   detail: () =>
@@ -59,6 +61,7 @@ interface LimitedQuota extends Record<'places' | 'minPlaces' | 'requests' | 'pre
 
 export const quotaLimited = defineCondition<LimitedQuota>({
   reason: 'quota_limited',
+  title: "This node's limits reduce its quotas",
   summary: "The node's own limits leave each pair too small a part of its [quota](rounds.md#quotas).",
   severity: 'note',
   detail: ({ names, places, minPlaces, requests, presenceCap }) => {
@@ -77,6 +80,7 @@ export const quotaLimited = defineCondition<LimitedQuota>({
 
 export const carriesNothing = defineCondition({
   reason: 'carries_nothing',
+  title: 'This node cannot carry totals',
   summary:
     'The fleet [carries totals](rounds.md#carried-totals), but `requestsPerRequester` prevents that on this node.',
   severity: 'note',
@@ -90,6 +94,7 @@ export const carriesNothing = defineCondition({
 
 export const quotaDepleted = defineCondition<{ pairs: number }>({
   reason: 'quota_depleted',
+  title: "A pair's quota is used up",
   summary: "Withdrawn or expired requests have used up a busy pair's spare [places](rounds.md#quotas).",
   severity: 'note',
   detail: ({ pairs }) =>
@@ -105,6 +110,7 @@ export const quotaDepleted = defineCondition<{ pairs: number }>({
 
 export const scoresLimited = defineCondition<{ omitted: number; limit: number }>({
   reason: 'scores_limited',
+  title: 'Some scores were excluded',
   summary: "The policy's [limit on scores per pair](fleet.md#the-limit-on-scores) excluded some of yours.",
   severity: 'note',
   detail: ({ omitted, limit }) =>

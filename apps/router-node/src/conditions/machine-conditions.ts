@@ -14,6 +14,7 @@ export interface FailedWrites {
 
 export const writesFailing = defineCondition<FailedWrites>({
   reason: 'writes_failing',
+  title: 'Reports could not be stored',
   summary:
     'The node [failed to store reports](#a-node-cannot-store-reports). This is `due`, and `broken` after three ' +
     'failures in a row.',
@@ -34,6 +35,7 @@ export const writesFailing = defineCondition<FailedWrites>({
 
 export const clockOff = defineCondition<{ aheadMs: number; toleranceMs: number }>({
   reason: 'clock_off',
+  title: 'The clocks disagree',
   summary: "The node's clock differs from the coordinator's by more than [the policy tolerates](#network-and-clocks).",
   severity: 'broken',
   detail: ({ aheadMs, toleranceMs }) =>

@@ -95,7 +95,7 @@ function adviseOnPending({ week, nearMatch, hasMatches }: UnlistedNames): Remedy
   }
   if (week) return [];
   return [
-    { actor: 'node_owner', text: 'this is expected for your own models' },
+    { actor: 'node_owner', text: 'if the names are private, take no action: this is expected for your own models' },
     { actor: 'operator', text: 'add them if other members use them too' },
   ];
 }
@@ -130,6 +130,7 @@ export const REPORT_BEHIND_ROUTER = 'report these calls from the gateway that se
 
 export const namesUnlisted = defineCondition<UnlistedNames>({
   reason: 'names_unlisted',
+  title: 'Some names are not in the catalogue',
   summary:
     'Requests have [names that the catalogue lacks](connect-your-router.md#names-and-aliases). It names [the ' +
     "last week's busiest unlisted models](#unlisted-models). This is a note, unless a pending name differs from a " +
@@ -151,6 +152,7 @@ export const namesUnlisted = defineCondition<UnlistedNames>({
 
 export const modelAnswersDiffer = defineCondition<Mismatches>({
   reason: 'model_answers_differ',
+  title: 'Another model answered',
   summary:
     "A span's requested model [stands for another listed model](connect-your-router.md#names-with-signed-pairs).",
   severity: 'due',
@@ -162,6 +164,7 @@ export const modelAnswersDiffer = defineCondition<Mismatches>({
 
 export const modelLabelDiffers = defineCondition<Mismatches>({
   reason: 'model_label_differs',
+  title: 'A group stands for another model',
   summary: 'A routed LiteLLM group [stands for another listed model](connect-your-router.md#names-with-signed-pairs).',
   severity: 'due',
   detail: ({ aliases }) =>
@@ -173,6 +176,7 @@ export const modelLabelDiffers = defineCondition<Mismatches>({
 /** Suggests no alias, because the listed model with a similar name is usually a different one. */
 export const modelNameAmbiguous = defineCondition<readonly string[]>({
   reason: 'model_name_ambiguous',
+  title: 'A model name is ambiguous',
   summary:
     'Calls stay out of rounds because their name [does not identify a ' +
     'model](connect-your-router.md#names-with-signed-pairs).',
@@ -190,6 +194,7 @@ export const modelNameAmbiguous = defineCondition<readonly string[]>({
 
 export const aliasCapturesModel = defineCondition<{ captured: readonly string[]; targets: readonly string[] }>({
   reason: 'alias_captures_model',
+  title: 'An alias renames a listed model',
   summary:
     'An alias pattern renames a listed model, as `gpt-4o-*` does with `gpt-4o-mini`. Narrow the pattern, or add ' +
     'an exact rule for that model.',

@@ -4,6 +4,7 @@ import { named } from '../config';
 
 export const noToken = defineCondition<{ address: string }>({
   reason: 'no_token',
+  title: 'The node has no token',
   summary: 'Other machines can reach the node without a token.',
   severity: 'due',
   detail: ({ address }) =>
@@ -20,6 +21,7 @@ export const noToken = defineCondition<{ address: string }>({
 /** A client without the token must not be able to make the node look unhealthy, or to choose the text. */
 export const reportsUnauthorized = defineCondition({
   reason: 'reports_unauthorized',
+  title: 'Reports lacked a valid token',
   summary: 'Logs or other reports had a wrong token or none. Any client can cause this.',
   severity: 'note',
   detail: () => 'the node rejected logs or other reports, because their token was wrong or missing',
@@ -37,6 +39,7 @@ export const getProxyOwner = (status: number): Actor => (status >= 500 ? 'operat
 /** `status` is undefined if the connections were dropped without a response. */
 export const proxyError = defineCondition<{ kind: string; status: number | undefined; advice: string }>({
   reason: 'proxy_error',
+  title: 'A proxy is failing',
   summary: 'A [proxy](deploy.md#tls) responded in place of the coordinator, or drops connections.',
   severity: 'due',
   detail: ({ kind, status }) =>
@@ -50,6 +53,7 @@ export const proxyError = defineCondition<{ kind: string; status: number | undef
 
 export const contributionUnacknowledged = defineCondition<{ round: number; message: string }>({
   reason: 'contribution_unacknowledged',
+  title: 'A contribution was not acknowledged',
   summary: 'The latest contribution had no receipt at the deadline, so its round probably lacks it.',
   severity: 'due',
   detail: ({ round, message }) => `the contribution to round ${round} was not acknowledged by its deadline: ${message}`,

@@ -27,6 +27,7 @@ const countMissing = ({ offered, highest }: NumberGap): number => highest - offe
 
 export const outOfReach = defineCondition<NumberGap>({
   reason: 'out_of_reach',
+  title: 'The coordinator is too far ahead',
   summary: "The coordinator's round or epoch numbers are [too far ahead](../guide/recover.md#a-node-is-locked-out).",
   severity: 'due',
   detail: ({ kind, offered, highest }) =>
@@ -41,6 +42,7 @@ export const outOfReach = defineCondition<NumberGap>({
 
 export const coordinatorBehind = defineCondition<NumberGap>({
   reason: 'coordinator_behind',
+  title: 'The coordinator is behind this node',
   summary:
     'The coordinator uses round or epoch numbers that [the node has passed](../guide/recover.md#a-node-is-locked-out).',
   severity: 'due',
@@ -61,6 +63,7 @@ export const coordinatorBehind = defineCondition<NumberGap>({
 
 export const seatRejected = defineCondition<RejectedSeat>({
   reason: 'seat_rejected',
+  title: 'A committee seat was rejected',
   summary: 'The node rejected its latest seat on the committee, or the coordinator did not accept the seat.',
   severity: 'due',
   detail: ({ epoch, problem, code }) => `this node has no seat in epoch ${epoch}: ${problem} (${code})`,

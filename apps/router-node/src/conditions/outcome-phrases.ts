@@ -33,11 +33,17 @@ export const formatRequests = (requests: number): string =>
 export const getPredicate = (outcome: Outcome, requests: number, round?: string): string =>
   PREDICATES[outcome](requests === 1 ? { are: 'is', were: 'was', round } : { are: 'are', were: 'were', round });
 
+/** Returns a clause such as "1,240 were published" for each outcome that has requests. */
+export const listOutcomeClauses = (outcomes: Outcomes, round?: string): { outcome: Outcome; text: string }[] =>
+  (Object.keys(PREDICATES) as Outcome[]).flatMap((outcome) => {
+    const requests = outcomes[outcome];
+    return requests
+      ? { outcome, text: `${requests.toLocaleString('en-US')} ${getPredicate(outcome, requests, round)}` }
+      : [];
+  });
+
 /** Returns a clause such as "1,240 were published and 310 stayed encrypted". */
 export function formatOutcomes(outcomes: Outcomes, round?: string): string {
-  const clauses = (Object.keys(PREDICATES) as Outcome[]).flatMap((outcome) => {
-    const requests = outcomes[outcome];
-    return requests ? `${requests.toLocaleString('en-US')} ${getPredicate(outcome, requests, round)}` : [];
-  });
+  const clauses = listOutcomeClauses(outcomes, round).map(({ text }) => text);
   return clauses.length > 1 ? `${clauses.slice(0, -1).join(', ')} and ${clauses.at(-1)}` : clauses[0];
 }

@@ -10,6 +10,7 @@ interface ShortRetention {
 
 export const retentionBelowPeriod = defineCondition<ShortRetention>({
   reason: 'retention_below_period',
+  title: 'Requests are deleted too early',
   summary: 'The node deletes its requests before a period ends.',
   severity: ({ lengthened }) => (lengthened ? 'due' : 'broken'),
   detail: ({ periodMs, lengthened }) =>
@@ -53,6 +54,7 @@ interface Expired {
 
 export const requestsExpired = defineCondition<Expired>({
   reason: 'requests_expired',
+  title: 'Requests have expired',
   summary: 'Requests [expired without entering a round](rounds.md#periods).',
   severity: 'note',
   detail: ({ lastAt, counts }) =>

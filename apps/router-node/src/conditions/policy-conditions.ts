@@ -11,6 +11,7 @@ export interface UnacceptedPolicy {
 
 export const termsWeakened = defineCondition<UnacceptedPolicy & { readonly deadline?: string | undefined }>({
   reason: 'terms_weakened',
+  title: 'Your consent is needed',
   summary:
     'The policy is weaker than the terms that you have accepted, or their record is damaged. The node declines every ' +
     'round [until you consent](privacy.md#if-the-policy-changes).',
@@ -19,13 +20,17 @@ export const termsWeakened = defineCondition<UnacceptedPolicy & { readonly deadl
   detail: ({ version, weaker }) =>
     'this node declines rounds, because ' +
     (weaker
-      ? `version ${version} of the policy is weaker than you accepted: ${weaker.map(({ change }) => change).join('; ')}`
+      ? `version ${version} of the policy is weaker than you accepted; ${weaker.map(({ change }) => change).join('; ')}`
       : `its record of the terms that you accepted is damaged, so version ${version} of the policy may be weaker`),
   remedies: ({ version, weaker, deadline }) => [
     {
       actor: 'node_owner',
-      text: `if you accept these terms, run this command on the node's machine${deadline ? ` before the round at ${deadline}` : ''}, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
+      text: `if you accept these terms, run this command on the node's machine${deadline ? ` before the round at ${deadline}` : ''}`,
       command: ['privacy', 'accept', String(version)],
+    },
+    {
+      actor: 'node_owner',
+      text: `or accept them by setting ${named('acceptPolicyVersion')} to ${version} and restarting the node`,
     },
     ...(weaker
       ? [
@@ -40,6 +45,7 @@ export const termsWeakened = defineCondition<UnacceptedPolicy & { readonly deadl
 
 export const candidatesChanged = defineCondition<WeakerTerm>({
   reason: 'candidates_changed',
+  title: "The committee's candidates changed",
   summary:
     "The committee's [candidates](../guide/privacy.md#whom-you-must-trust) differ from those that `join` or an earlier policy stated.",
   severity: 'note',
@@ -56,6 +62,7 @@ const FURTHER_SHARING: Readonly<Record<EarlierMode, string>> = {
 
 export const consentNeeded = defineCondition<{ readonly mode: EarlierMode }>({
   reason: 'consent_needed',
+  title: 'Your consent is needed',
   summary:
     'The cluster has been converted, and shares more than you have accepted. The node declines every round ' +
     '[until you consent](upgrading.md#consent-of-the-owners).',
@@ -65,8 +72,9 @@ export const consentNeeded = defineCondition<{ readonly mode: EarlierMode }>({
   remedies: () => [
     {
       actor: 'node_owner',
-      text: `if you accept this, run this command or set ${named('privacyUnit')} to request, and restart the node`,
+      text: `if you accept this, run this command, and restart the node`,
       command: ['join', 'URL', '@FILE', '--dir', 'DIRECTORY', '--unit', 'request'],
     },
+    { actor: 'node_owner', text: `or set ${named('privacyUnit')} to request, and restart the node` },
   ],
 });

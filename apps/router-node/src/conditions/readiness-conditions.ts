@@ -4,6 +4,7 @@ import { named } from '../config';
 
 export const storeUnwritable = defineCondition({
   reason: 'store_unwritable',
+  title: 'Data cannot be stored',
   summary:
     'The disk rejects writes. Free more space than the `-wal` files occupy, because SQLite copies them before ' +
     'it truncates them.',
@@ -19,6 +20,7 @@ export const storeUnwritable = defineCondition({
 
 export const fleetUnknown = defineCondition({
   reason: 'fleet_unknown',
+  title: 'The fleet is not known yet',
   summary: 'The node has no fleet documents yet.',
   severity: 'broken',
   detail: () => 'this node has no fleet documents yet',
@@ -32,6 +34,7 @@ export const fleetUnknown = defineCondition({
 
 export const storeKeyMissing = defineCondition({
   reason: 'store_key_missing',
+  title: 'The store key is missing',
   summary: 'A committee candidate has no store key.',
   severity: 'broken',
   detail: () => 'the policy names this node as a committee candidate, but it cannot take a seat without a store key',
@@ -44,6 +47,7 @@ export const storeKeyMissing = defineCondition({
 export const notAMember = defineCondition<{ id: string; version: number; cluster: string; members: readonly string[] }>(
   {
     reason: 'not_a_member',
+    title: 'This node is not in the cluster',
     summary: "The policy's list of members for the cluster excludes the node.",
     severity: 'broken',
     detail: ({ id, version }) => `the policy (version ${version}) does not name ${id} as a member of its cluster`,
@@ -61,6 +65,7 @@ export const notAMember = defineCondition<{ id: string; version: number; cluster
 
 export const ownLimits = defineCondition<{ problem: string; check?: string | undefined }>({
   reason: 'own_limits',
+  title: "This node's limits forbid the rounds",
   summary: "The node's own privacy limits forbid the rounds.",
   severity: 'broken',
   detail: ({ problem, check }) => `this node's own limits reject the rounds of its cluster: ${problem} (${check})`,

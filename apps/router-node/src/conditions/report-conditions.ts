@@ -29,6 +29,7 @@ const listLossRemedies = ({ causes }: Pick<Losses, 'causes'>): Remedy[] => [
 
 export const reportsLost = defineCondition<Losses>({
   reason: 'reports_lost',
+  title: 'Many reports were lost',
   summary:
     'At least a tenth of the latest 100 reports were rejected, arrived more than a period late, or had an unusable ' +
     'score or a reserved task. The check needs 20 reports within a day. If losses recur, it also covers the last ' +
@@ -45,6 +46,7 @@ function describeDistortion({ model, counted, reported }: Distortion): string {
 
 export const reportsRejected = defineCondition<Rejections>({
   reason: 'reports_rejected',
+  title: 'Reports were rejected',
   summary:
     "The node rejected more than 1% of the last day's reports, or at least five rejections changed a success rate by " +
     'more than half a point. The check needs 20 reports. It clears when the rejections are a day old, or when the ' +
@@ -58,6 +60,7 @@ export const reportsRejected = defineCondition<Rejections>({
 
 export const scoresUnmatched = defineCondition<{ unmatched: number; scores: number }>({
   reason: 'scores_unmatched',
+  title: 'Scores match no request',
   summary: 'At least a tenth of the scores have [found no known request](troubleshooting.md#the-account).',
   severity: 'note',
   detail: ({ unmatched, scores }) =>
@@ -74,6 +77,7 @@ export const scoresUnmatched = defineCondition<{ unmatched: number; scores: numb
 
 export const laterAttempts = defineCondition<{ attempts: number }>({
   reason: 'later_attempts',
+  title: 'Retries and fallbacks do not count',
   summary: '[Retries and fallbacks](privacy.md#what-is-protected) stayed out of rounds.',
   severity: 'note',
   detail: ({ attempts }) =>
@@ -91,6 +95,7 @@ export const laterAttempts = defineCondition<{ attempts: number }>({
 
 export const unverifiedTags = defineCondition<{ calls: number }>({
   reason: 'unverified_marks',
+  title: 'Some labels cannot be verified',
   summary: '[Calls with an unverified label](../features/litellm.md#unverified-marks) stayed out of rounds.',
   severity: 'note',
   detail: ({ calls }) =>
@@ -108,6 +113,7 @@ export const unverifiedTags = defineCondition<{ calls: number }>({
 
 export const unknownFinishReasons = defineCondition<NameCounts>({
   reason: 'unknown_finish_reasons',
+  title: 'Some finish reasons are unknown',
   summary: 'Calls ended with [a reason that the node does not know](outcomes.md#the-definition).',
   severity: 'note',
   detail: (calls) =>
@@ -123,6 +129,7 @@ export const unknownFinishReasons = defineCondition<NameCounts>({
 
 export const unknownErrorTypes = defineCondition<NameCounts>({
   reason: 'unknown_error_types',
+  title: 'Some error types are unknown',
   summary: 'Calls failed with [errors that the node cannot classify](outcomes.md#what-the-node-cannot-classify).',
   severity: 'note',
   detail: (calls) =>
@@ -140,6 +147,7 @@ export const unknownErrorTypes = defineCondition<NameCounts>({
 
 export const unknownOperations = defineCondition<NameCounts>({
   reason: 'unknown_operations',
+  title: 'Unknown operations were skipped',
   summary:
     'The node skipped calls with [an operation that it does not ' + 'know](outcomes.md#what-the-node-cannot-classify).',
   severity: 'note',
@@ -156,6 +164,7 @@ export const unknownOperations = defineCondition<NameCounts>({
 
 export const skippedEvaluations = defineCondition<NameCounts>({
   reason: 'skipped_evaluations',
+  title: 'Evaluations were skipped',
   summary:
     'The node skipped [evaluations](connect-your-router.md#evaluations) that are not configured to count as quality.',
   severity: 'note',
@@ -172,6 +181,7 @@ export const skippedEvaluations = defineCondition<NameCounts>({
 
 export const hookOutdated = defineCondition<{ release: string }>({
   reason: 'hook_outdated',
+  title: 'The LiteLLM hook is outdated',
   summary: "LiteLLM's hook [lacks a fix for counting or privacy](../features/litellm.md#upgrade-the-hook).",
   severity: 'due',
   detail: ({ release }) => `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly`,
@@ -198,6 +208,7 @@ const REPLACE_TRACER: Remedy = {
 
 export const failuresWithoutModel = defineCondition<NameCounts>({
   reason: 'failures_without_model',
+  title: 'Failed calls name no model',
   summary: 'At least 20 spans of [failed calls named no model](sources.md#problems-of-a-tracer).',
   severity: 'due',
   detail: (calls) =>
@@ -208,6 +219,7 @@ export const failuresWithoutModel = defineCondition<NameCounts>({
 
 export const failuresUnattributed = defineCondition<NameCounts>({
   reason: 'failures_unattributed',
+  title: 'Failures count under another name',
   summary: 'At least 20 failures count under [a name that has no successes](outcomes.md#the-model-of-a-call).',
   severity: 'due',
   detail: (calls) =>
@@ -225,6 +237,7 @@ export const failuresUnattributed = defineCondition<NameCounts>({
 
 export const spansEndEarly = defineCondition<NameCounts>({
   reason: 'spans_end_early',
+  title: 'Spans end before their calls',
   summary: 'Spans [ended before their calls](sources.md#problems-of-a-tracer), which have no latency.',
   severity: 'note',
   detail: (calls) =>
@@ -235,6 +248,7 @@ export const spansEndEarly = defineCondition<NameCounts>({
 
 export const spansWithoutResponse = defineCondition<NameCounts>({
   reason: 'spans_without_response',
+  title: 'Spans show no response',
   summary: 'At least 20 spans of a tracer [showed no response](sources.md#problems-of-a-tracer), and none succeeded.',
   severity: 'due',
   detail: (calls) =>
@@ -245,6 +259,7 @@ export const spansWithoutResponse = defineCondition<NameCounts>({
 
 export const spansStartLate = defineCondition<NameCounts>({
   reason: 'spans_start_late',
+  title: 'The spans of streams start late',
   summary: 'The spans of streams [omit the wait for the response](sources.md#problems-of-a-tracer).',
   severity: 'due',
   detail: (calls) =>
@@ -255,6 +270,7 @@ export const spansStartLate = defineCondition<NameCounts>({
 
 export const spansLookCancelled = defineCondition<NameCounts>({
   reason: 'spans_look_cancelled',
+  title: 'Spans look like cancelled calls',
   summary: 'At least 20 spans of a tracer [were skipped as cancelled calls](sources.md#problems-of-a-tracer).',
   severity: 'note',
   detail: (calls) =>
@@ -271,6 +287,7 @@ export const spansLookCancelled = defineCondition<NameCounts>({
 
 export const spansAllSkipped = defineCondition<{ reasons: NameCounts; isDue: boolean }>({
   reason: 'spans_all_skipped',
+  title: 'No span has counted',
   summary:
     'Spans arrive, but [none has counted](sources.md#problems-of-a-tracer). This is a note below 20 spans, or if ' +
     'the node has received another report of a call within a day.',
@@ -288,6 +305,7 @@ export const spansAllSkipped = defineCondition<{ reasons: NameCounts; isDue: boo
 
 export const untestedTracers = defineCondition<NameCounts>({
   reason: 'untested_tracers',
+  title: 'A tracer is untested',
   summary: "At least 20 calls came from a tracer that [Secagg's tests do not cover](sources.md#problems-of-a-tracer).",
   severity: 'note',
   detail: (calls) =>
@@ -303,6 +321,7 @@ export const untestedTracers = defineCondition<NameCounts>({
 
 export const implausibleValues = defineCondition<string>({
   reason: 'implausible_values',
+  title: 'Values may have the wrong unit',
   summary: 'Values exceed their bounds, and probably have the wrong unit.',
   severity: 'due',
   detail: (detail) => detail,
@@ -316,6 +335,7 @@ export const implausibleValues = defineCondition<string>({
 
 export const meanClipped = defineCondition<string>({
   reason: 'mean_clipped',
+  title: 'A bound lowers your mean',
   summary:
     "The fleet's bound lowers this node's mean latency or cost by more than 5%, over about the last 2,000 " +
     'requests of a model–task pair.',

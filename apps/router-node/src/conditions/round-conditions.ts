@@ -54,6 +54,7 @@ function adviseOnSpentBudget({ windowDays, restoredAtMs }: SpentBudget): Remedy[
 
 export const budgetExhausted = defineCondition<SpentBudget | InsufficientBudget>({
   reason: 'budget_exhausted',
+  title: 'The privacy budget is exhausted',
   summary:
     'The node has no privacy budget left, for example [after a restore](../guide/recover.md#restore-a-node), or ' +
     "its or the cluster's budget cannot cover another vector round.",
@@ -79,6 +80,7 @@ const adviseOnMissedSlot = (): Remedy[] => [
 
 export const roundSkipped = defineCondition<{ round: number; problem: string; code: string; isExpected: boolean }>({
   reason: 'round_skipped',
+  title: 'This node skipped a round',
   summary:
     'The node rejected the latest round. This is a note if the node started or joined too late for it, if its ' +
     'store is newer than the period, or if its clock has since been corrected.',
@@ -97,6 +99,7 @@ export const roundSkipped = defineCondition<{ round: number; problem: string; co
 
 export const totalsMissing = defineCondition<{ problem: string }>({
   reason: 'totals_missing',
+  title: 'Carried totals are missing',
   summary:
     'The node declined the latest round, because it lacks [totals that the round carries](rounds.md#carried-totals).',
   severity: 'note',
@@ -112,6 +115,7 @@ export const totalsMissing = defineCondition<{ problem: string }>({
 
 export const resultOverdue = defineCondition<{ hasResult: boolean }>({
   reason: 'result_overdue',
+  title: 'The result is overdue',
   summary: 'The node has verified no round [for five periods](alerts.md#secaggresultoverdue).',
   severity: 'broken',
   detail: ({ hasResult }) =>
@@ -126,6 +130,7 @@ export const resultOverdue = defineCondition<{ hasResult: boolean }>({
 
 export const quarantined = defineCondition<{ untilRound: number }>({
   reason: 'quarantined',
+  title: 'This node is in quarantine',
   summary: 'The node sent an invalid input, and the policy has a quarantine.',
   severity: 'broken',
   detail: ({ untilRound }) => `the coordinator has quarantined this node until round ${untilRound}`,
@@ -139,6 +144,7 @@ export const quarantined = defineCondition<{ untilRound: number }>({
 
 export const receiptNotHonoured = defineCondition<{ count: number }>({
   reason: 'receipt_not_honoured',
+  title: 'An accepted contribution was excluded',
   summary: 'The coordinator [excluded an accepted contribution](#a-receipt-was-not-honoured).',
   severity: 'due',
   detail: ({ count }) =>
@@ -153,6 +159,7 @@ export const receiptNotHonoured = defineCondition<{ count: number }>({
 
 export const roundForgotten = defineCondition<{ count: number; latest: number; hasRecovered: boolean }>({
   reason: 'round_forgotten',
+  title: 'This node has no record of a round',
   summary:
     'A round includes the node without its knowledge, after [a rollback](../guide/recover.md#a-node-that-was-rolled-back) or ' +
     'because it runs twice. This becomes a note when a later round includes the node, and clears after seven days.',
@@ -172,6 +179,7 @@ export const roundForgotten = defineCondition<{ count: number; latest: number; h
 
 export const certificateEnds = defineCondition<{ id: string; ends: string }>({
   reason: 'certificate_ends',
+  title: 'A certificate needs renewal',
   summary: 'The certificate is due for renewal.',
   severity: 'due',
   detail: ({ ends }) => `this node's certificate expires on ${ends.slice(0, 10)}`,
@@ -180,6 +188,7 @@ export const certificateEnds = defineCondition<{ id: string; ends: string }>({
 
 export const noPeriods = defineCondition<{ detail: string }>({
   reason: 'no_periods',
+  title: 'A round can expose one router',
   summary: "A round can publish one router's totals. [Enable periods](upgrading.md#convert-a-cluster).",
   severity: 'note',
   detail: ({ detail }) => detail,
@@ -193,6 +202,7 @@ export const noPeriods = defineCondition<{ detail: string }>({
 
 export const budgetModeDiffers = defineCondition<{ rounds: number; days: number }>({
   reason: 'budget_mode_differs',
+  title: 'The budget modes differ',
   summary:
     "The policy has [the budget mode](privacy.md#budget-modes) `event`, but the node's `budgetProtects` is " +
     '`window`, and its budget cannot pay for every round.',

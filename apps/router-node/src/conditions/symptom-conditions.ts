@@ -52,6 +52,7 @@ function formatLosses(losses: Outcomes): string {
 
 export const requestsLost = defineCondition<LostRequests>({
   reason: 'requests_lost',
+  title: 'Requests were lost',
   summary: 'Many recent requests [were lost](#symptoms). This clears when a later round includes the node.',
   severity: 'due',
   detail: ({ losses }) => `this node lost ${formatLosses(losses)}; this clears when a later round includes the node`,
@@ -60,6 +61,7 @@ export const requestsLost = defineCondition<LostRequests>({
 
 export const storeLost = defineCondition<{ file: string }>({
   reason: 'store_lost',
+  title: 'Stored requests were lost',
   summary:
     "The node's stored requests and its account [were lost](#symptoms). This clears when a round includes the node.",
   severity: 'due',
@@ -78,6 +80,7 @@ export const storeLost = defineCondition<{ file: string }>({
 
 export const beforeFirstPeriod = defineCondition<{ requests: number }>({
   reason: 'before_first_period',
+  title: 'Requests preceded the first period',
   summary: 'A new or restored node received requests before its first full [period](rounds.md#periods).',
   severity: 'note',
   detail: ({ requests }) => `no round can use ${formatRequests(requests)} from before this node's first full period`,
@@ -98,6 +101,7 @@ interface Renaming {
 
 export const namesStoppedMatching = defineCondition<Renaming>({
   reason: 'names_stopped_matching',
+  title: "A model's name no longer matches",
   summary:
     "A listed model's traffic [has moved to unlisted names](#symptoms). After seven days, this is a note unless most requests use those names.",
   severity: ({ isDue }) => (isDue ? 'due' : 'note'),
@@ -122,6 +126,7 @@ export const namesStoppedMatching = defineCondition<Renaming>({
 
 export const gatewaySilent = defineCondition<{ since: string }>({
   reason: 'gateway_silent',
+  title: 'The gateway has stopped reporting',
   summary: 'A gateway that has reported before has sent no request for a whole period.',
   severity: 'note',
   detail: ({ since }) => `this node has received no request since ${since}`,
@@ -135,6 +140,7 @@ const GIVE_TOKEN = `give the gateway the current token, which is in ${named('tok
 /** This is only a note, because a client without the token must not be able to change the verdict. */
 export const tokenRejected = defineCondition<{ at: string }>({
   reason: 'token_rejected',
+  title: "The gateway's token was rejected",
   summary: 'The latest report of requests had [a wrong token or none](#symptoms). Any client can cause this.',
   severity: 'note',
   supersedes: ['reports_unauthorized'],
@@ -145,6 +151,7 @@ export const tokenRejected = defineCondition<{ at: string }>({
 
 export const batchesRejected = defineCondition<{ since: string; code: string }>({
   reason: 'batches_rejected',
+  title: "The gateway's batches are rejected",
   summary: "The node has [rejected the gateway's batches](#symptoms), and has accepted no request for a whole period.",
   severity: 'due',
   supersedes: ['gateway_silent', 'reports_unauthorized', 'token_rejected'],
@@ -161,6 +168,7 @@ export const batchesRejected = defineCondition<{ since: string; code: string }>(
 
 export const roundsFailing = defineCondition<{ count: number; latest: number }>({
   reason: 'rounds_failing',
+  title: 'The last round failed',
   summary:
     'The last round that the node joined was aborted or stayed undecided. This is a note until it happens twice in a ' +
     'row, and clears with the next result.',

@@ -5,6 +5,7 @@ import { type Config } from '../config';
 
 export const clusterUnconverted = defineCondition<{ readonly cluster: string }>({
   reason: 'cluster_unconverted',
+  title: 'The cluster must be converted',
   summary: "The cluster's policy signs no pairs, so it has no rounds until the operator runs `secagg fleet upgrade`.",
   severity: 'broken',
   detail: () =>

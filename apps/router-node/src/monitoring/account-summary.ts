@@ -2,7 +2,7 @@
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { formatMinute } from '../rounds/result-schedule';
 import { countOutcomes, LOSSES, type Outcome } from '../store/observations/claims/outcomes';
-import { formatOutcomes, formatRequests, getPredicate } from '../conditions/outcome-phrases';
+import { formatOutcomes, formatRequests, getPredicate, listOutcomeClauses } from '../conditions/outcome-phrases';
 import { type Outlook } from './next-round';
 import { type AccountReport, type ReportedPeriod } from '../worker/account/account';
 
@@ -30,6 +30,11 @@ export function renderAccount(
       ...renderPeriod(current, empty),
       until: null,
       summary: summarise(current, awaited, empty) + warning + rejection,
+      legend: {
+        total: formatTotal(current),
+        parts: listOutcomeClauses(current.outcomes, awaited),
+        caveat: (warning + rejection).trim(),
+      },
     },
     periods: finished.map((period) => renderPeriod(period, empty)),
     ...(attempts.length > 0 && { carried: renderAttempts(attempts) }),
@@ -78,10 +83,14 @@ function renderPeriod(period: ReportedPeriod, empty: string): Account['current']
   };
 }
 
-function summarise({ outcomes, isApproximate }: ReportedPeriod, round: string | undefined, empty: string): string {
+const formatTotal = ({ outcomes, isApproximate }: ReportedPeriod): string =>
+  `${isApproximate ? 'About ' : ''}${formatRequests(countOutcomes(outcomes))}`;
+
+function summarise(period: ReportedPeriod, round: string | undefined, empty: string): string {
+  const { outcomes } = period;
   const requests = countOutcomes(outcomes);
   if (requests === 0) return empty;
-  const total = `${isApproximate ? 'About ' : ''}${formatRequests(requests)}`;
+  const total = formatTotal(period);
   const [first, ...others] = Object.keys(outcomes) as Outcome[];
   if (others.length === 0) return `${total} ${getPredicate(first, requests, round)}.`;
   return `${total}. ${formatOutcomes(outcomes, round)}.`;

@@ -4,6 +4,7 @@ import { formatList } from '../conditions/format-list';
 
 export const oftenExcluded = defineCondition<{ readonly excluded: number; readonly rounds: number }>({
   reason: 'often_excluded',
+  title: 'This node is often excluded',
   summary: '[Several rounds left the node out](alerts.md#secaggnodeexcluded) although it was running.',
   severity: 'due',
   detail: ({ excluded, rounds }) =>
@@ -23,6 +24,7 @@ export interface DominatedCounts {
 
 export const dominatesSum = defineCondition<DominatedCounts & { readonly round: number }>({
   reason: 'dominates_sum',
+  title: 'Others may read your totals',
   summary:
     'In its latest round since it started, the node sent most requests of a pair, or most of those without a measure. ' +
     'For quality, that is the number of requests minus the number of counted scores.',

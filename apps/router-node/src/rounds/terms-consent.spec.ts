@@ -90,7 +90,11 @@ it('names the change and the command, and logs them once', () => {
     {
       severity: 'broken',
       detail: expect.stringMatching(/version 2 .*no longer requires 3 routers per pair/),
-      remedies: [{ command: ['privacy', 'accept', '2'] }, { text: 'or restore --min-routers-per-pair' }],
+      remedies: [
+        { command: ['privacy', 'accept', '2'] },
+        { text: expect.stringContaining('acceptPolicyVersion') },
+        { text: 'or restore --min-routers-per-pair' },
+      ],
     },
   ]);
   expect(log.warn.mock.calls).toEqual([[{ code: 'terms_weakened' }, expect.stringContaining('privacy accept 2')]]);

@@ -4,6 +4,7 @@ import { defineCondition } from '@secagg/conditions';
 
 export const comparisonSkips = defineCondition<{ eligible: number; skipped: number; causes: readonly string[] }>({
   reason: 'comparison_skips',
+  title: 'Most requests cannot be compared',
   summary:
     'Most requests [cannot be compared](../features/compare.md#which-requests-are-compared), so a recommendation may not ' +
     'apply to them.',
@@ -17,6 +18,7 @@ export const comparisonSkips = defineCondition<{ eligible: number; skipped: numb
 
 export const comparisonUnpriced = defineCondition<{ models: readonly string[]; cause: string | undefined }>({
   reason: 'comparison_unpriced',
+  title: 'A model has no price',
   summary: 'The judge or a candidate has [no price](../features/compare.md#prices).',
   severity: 'due',
   detail: ({ models, cause }) =>
@@ -28,6 +30,7 @@ export const comparisonUnpriced = defineCondition<{ models: readonly string[]; c
 
 export const comparisonCallsFailing = defineCondition<{ causes: readonly string[] }>({
   reason: 'comparison_calls_failing',
+  title: 'Comparison calls are failing',
   summary: 'Calls to a model failed repeatedly, and are paused for up to an hour.',
   severity: 'due',
   detail: ({ causes }) => `comparisons are delayed, because ${causes.join(', and ')}`,
@@ -36,6 +39,7 @@ export const comparisonCallsFailing = defineCondition<{ causes: readonly string[
 
 export const comparisonJudge = defineCondition<{ judge: string; state: string; isCutOff: boolean; model: string }>({
   reason: 'comparison_judge',
+  title: 'The judge is unreliable',
   summary: '[The judge](../features/compare.md#the-judge) is inconsistent, unreadable or cut off by the output limit.',
   severity: 'due',
   detail: ({ judge, state, isCutOff, model }) =>
@@ -48,6 +52,7 @@ export const comparisonJudge = defineCondition<{ judge: string; state: string; i
 
 export const comparisonCap = defineCondition<{ maxUsd: number; assumedUsd: number | undefined }>({
   reason: 'comparison_cap',
+  title: 'The spending cap is reached',
   summary: 'Tests have stopped, because [the cap](../features/compare.md#what-the-tests-cost) is spent.',
   severity: 'due',
   detail: ({ maxUsd, assumedUsd }) =>
@@ -60,6 +65,7 @@ export const comparisonCap = defineCondition<{ maxUsd: number; assumedUsd: numbe
 
 export const comparisonNotSaved = defineCondition({
   reason: 'comparison_not_saved',
+  title: 'Comparisons cannot be stored',
   summary: 'Tests have stopped, because the disk rejects writes.',
   severity: 'due',
   detail: () => 'comparisons are paused, because the node cannot store their spending',

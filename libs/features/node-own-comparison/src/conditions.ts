@@ -13,6 +13,7 @@ export type LowerModel = {
 /** The note has no values, because owners paste their status into bug reports. */
 export const belowFleet = defineCondition<readonly LowerModel[]>({
   reason: 'below_fleet',
+  title: 'A model does worse here than elsewhere',
   summary:
     "In the last four rounds, a model's success rate or quality was clearly lower here than at the other members.",
   severity: 'note',

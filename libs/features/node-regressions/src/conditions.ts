@@ -2,6 +2,7 @@ import { defineCondition } from '@secagg/conditions';
 
 export const regressionsOutdated = defineCondition({
   reason: 'regressions_outdated',
+  title: 'The regression report is outdated',
   summary: 'The node failed to update its regression report.',
   severity: 'due',
   detail: () => 'the node failed to update its regression report',

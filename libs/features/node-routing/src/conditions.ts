@@ -15,6 +15,7 @@ const CAUSES: Record<Cause, { readonly label: string; readonly remedy: string }>
 
 export const modelAvoided = defineCondition<{ model: string; cause: Cause }>({
   reason: 'model_avoided',
+  title: 'Routing avoids a failing model',
   summary: 'Routing avoids a model whose calls fail.',
   severity: 'due',
   detail: ({ model, cause }) => `routing is avoiding ${model} because of ${CAUSES[cause].label}`,
@@ -23,6 +24,7 @@ export const modelAvoided = defineCondition<{ model: string; cause: Cause }>({
 
 export const modelFailing = defineCondition<{ model: string; cause: Cause }>({
   reason: 'model_failing',
+  title: 'A model is failing',
   summary: "A model's calls fail, at a node that routes no requests.",
   severity: 'note',
   detail: ({ model, cause }) => `the gateway's calls to ${model} are failing because of ${CAUSES[cause].label}`,
@@ -31,6 +33,7 @@ export const modelFailing = defineCondition<{ model: string; cause: Cause }>({
 
 export const noScores = defineCondition<{ advice: string; isExpected: boolean }>({
   reason: 'no_scores',
+  title: 'No scores have arrived',
   summary:
     'In the last 24 hours, the node routed requests but received no [scores](../features/routing.md#exploration-and-scores).',
   severity: ({ isExpected }) => (isExpected ? 'note' : 'due'),
@@ -40,6 +43,7 @@ export const noScores = defineCondition<{ advice: string; isExpected: boolean }>
 
 export const rankingRejected = defineCondition<{ message: string }>({
   reason: 'ranking_rejected',
+  title: 'A ranking request was rejected',
   summary: 'The node rejected a ranking request, so the gateway probably used its default model.',
   severity: 'due',
   detail: ({ message }) => `the node rejected a request to rank models: ${message}`,
@@ -50,6 +54,7 @@ export const rankingRejected = defineCondition<{ message: string }>({
 
 export const routedWithoutRankingId = defineCondition({
   reason: 'routed_without_ranking_id',
+  title: 'Routed requests are not covered',
   summary: "[The privacy guarantee does not cover](privacy.md#routed-requests) the gateway's routed requests.",
   severity: 'due',
   detail: () =>
@@ -65,6 +70,7 @@ export const routedWithoutRankingId = defineCondition({
 
 export const modelNotInCatalogue = defineCondition<{ models: string }>({
   reason: 'model_not_in_catalogue',
+  title: 'A model is not in the catalogue',
   summary:
     'The catalogue lacks [a name](connect-your-router.md#names-and-aliases). Ignore this if only your gateway ' +
     'has the model.',
@@ -81,6 +87,7 @@ export const modelNotInCatalogue = defineCondition<{ models: string }>({
 
 export const fleetDisagrees = defineCondition<{ isFollowing: boolean }>({
   reason: 'fleet_disagrees',
+  title: "The fleet's scores contradict yours",
   summary:
     "The fleet's scores [contradict yours](../features/routing.md#fleet-advice). Judges or traffic differ, or a member " +
     'sends false scores.',
@@ -95,6 +102,7 @@ export const fleetDisagrees = defineCondition<{ isFollowing: boolean }>({
 
 export const fleetUnverified = defineCondition({
   reason: 'fleet_unverified',
+  title: "The fleet's scores are unverified",
   summary: "Routing ignores the fleet's scores, because the gateway has none with which to verify them.",
   severity: 'due',
   detail: () => "this gateway has no scores with which to verify the fleet's advice, so routing ignores that advice",
@@ -105,6 +113,7 @@ export const fleetUnverified = defineCondition({
 
 export const fleetTooNoisy = defineCondition<{ fleet: number; own: number }>({
   reason: 'fleet_too_noisy',
+  title: "The fleet's scores are too noisy",
   summary:
     "After six days, the fleet's scores are worth less than half of your own. Only a node that routes reports " +
     'this.',

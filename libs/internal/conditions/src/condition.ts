@@ -23,10 +23,14 @@ export interface Remedy {
 export interface Declaration<Facts, Reason extends string = string> {
   /** A stable, machine-readable code. */
   readonly reason: Reason;
+  /** A headline of at most 40 characters, without facts or a full stop. */
+  readonly title: string;
   /** Markdown without facts, for the generated list in docs/reference/troubleshooting.md. */
   readonly summary: string;
   readonly severity: Severity | ((facts: Facts) => Severity);
+  /** The facts, as clauses with semicolons between them. The pages and the terminal show each on its own line. */
   readonly detail: (facts: Facts) => string;
+  /** The recommended remedy is the first, with any that start with "then". A last resort is the last. */
   readonly remedies: (facts: Facts) => readonly Remedy[];
   /** The reasons of the conditions that this one explains, and therefore hides. */
   readonly supersedes?: readonly string[];
@@ -35,6 +39,8 @@ export interface Declaration<Facts, Reason extends string = string> {
 /** A condition that a detector has found. It is plain data, so it can pass between threads. */
 export interface Condition<Reason extends string = string> {
   readonly reason: Reason;
+  /** Absent if a client or another release has declared the condition. */
+  readonly title?: string | undefined;
   readonly severity: Severity;
   readonly detail: string;
   readonly remedies: readonly Remedy[];
@@ -52,9 +58,10 @@ export interface ConditionType<Facts, Reason extends string = string> {
 export function defineCondition<Facts = void, Reason extends string = string>(
   declaration: Declaration<Facts, Reason>,
 ): ConditionType<Facts, Reason> {
-  const { reason, severity, supersedes = [] } = declaration;
+  const { reason, title, severity, supersedes = [] } = declaration;
   const create = (facts: Facts): Condition<Reason> => ({
     reason,
+    title,
     severity: typeof severity === 'function' ? severity(facts) : severity,
     detail: declaration.detail(facts),
     remedies: declaration.remedies(facts),

@@ -8,7 +8,8 @@ export {
   type Severity,
 } from './condition';
 export { type Decline, describeDecline } from './declines';
-export { arrangeProblems, isRouting, listAccountLines } from './layout';
-export { formatAction, listProblems, type Problem, type Reader, renderCondition } from './render';
+export { arrangeProblems, isRouting, listAccountLines, THIS_PERIOD } from './layout';
+export { outlineProblem, type ReportedProblem } from './outline';
+export { formatAction, listProblems, type Problem, type Reader, renderCondition, type Step } from './render';
 export { listRoundFacts } from './round-facts';
 export { findCaveat, getVerdict, listBlockingProblems, type Verdict } from './verdict';

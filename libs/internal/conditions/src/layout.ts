@@ -42,6 +42,9 @@ export function arrangeProblems<Item extends Entry>(
   return { leading: shown.filter(isLeading), notes: shown.filter((problem) => !isLeading(problem)) };
 }
 
+/** Starts the line that a page replaces with a bar. */
+export const THIS_PERIOD = 'This period:';
+
 /** Describes what happened to a node's requests. A node without an account has only a forecast. */
 export function listAccountLines({ account, requests, reports }: RequestStatus): string[] {
   // Skipped and rejected reports never become requests, so the account does not cover them.
@@ -50,7 +53,7 @@ export function listAccountLines({ account, requests, reports }: RequestStatus):
   const last = account?.periods.at(0);
   return [
     ...(last ? [`Last period: ${last.summary}`] : []),
-    ...(account ? [`This period: ${account.current.summary}`] : []),
+    ...(account ? [`${THIS_PERIOD} ${account.current.summary}`] : []),
     ...(account?.carried ? [`Carried: ${account.carried.summary}`] : []),
     ...skipped,
     ...listCounts('Invalid reports', reports?.rejected, (code) => code),

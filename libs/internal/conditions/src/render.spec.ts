@@ -6,6 +6,7 @@ const authority: Reader = { actors: ['authority'], quote };
 
 const notAMember = defineCondition({
   reason: 'not_a_member',
+  title: 'The node is no member',
   summary: 'The policy does not name the node.',
   severity: 'broken',
   detail: ({ id }: { id: string }) => `the policy does not name ${id}`,
@@ -14,6 +15,7 @@ const notAMember = defineCondition({
 });
 const skipped = defineCondition({
   reason: 'skipped',
+  title: 'A round was skipped',
   summary: 'The node skipped a round.',
   severity: (isExpected: boolean) => (isExpected ? 'note' : 'due'),
   detail: () => 'the node skipped a round',
@@ -72,6 +74,7 @@ it.each([
   ['or sign it', "or ask the fleet's authority to sign it"],
   ['alternatively, sign it', "alternatively, ask the fleet's authority to sign it"],
   ['if it is new, sign it, and wait', "if it is new, ask the fleet's authority to sign it, and wait"],
+  ['then if it is new, sign it', "then if it is new, ask the fleet's authority to sign it"],
   ['order it', "ask the fleet's authority to order it"],
 ])('words "%s" as a request to another party', (text, action) => {
   const remedies = [{ actor: 'authority', text }] as const;

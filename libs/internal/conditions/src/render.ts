@@ -9,9 +9,20 @@ export interface Reader {
   readonly quote: (argument: string) => string;
 }
 
+/** A remedy in the words for one reader. */
+export type Step = {
+  readonly text: string;
+  readonly command: string | null;
+  /** False if the reader passes the step on to another party. */
+  readonly is_own: boolean;
+  /** False for the recommended action, which comes first. */
+  readonly is_alternative: boolean;
+};
+
 /** A condition as it appears on the wire. */
 export type Problem<Reason extends string = string> = {
   readonly reason: Reason;
+  readonly title?: string | undefined;
   readonly severity: Severity;
   readonly detail: string;
   /** The text of all remedies. */
@@ -20,6 +31,7 @@ export type Problem<Reason extends string = string> = {
   readonly command: string | null;
   readonly cluster: string | null;
   readonly remedies: readonly Remedy[];
+  readonly steps: readonly Step[];
 };
 
 const ACTOR_NAMES: Readonly<Record<Actor, string>> = {
@@ -44,7 +56,7 @@ const isSupersededBy = (condition: Condition, other: Condition): boolean =>
   other.supersedes.includes(condition.reason) && (other.cluster === undefined || other.cluster === condition.cluster);
 
 /** Matches a conjunction or a conditional clause that precedes a remedy's verb. */
-const LEAD_IN = /^(?:or |then |alternatively, |(?:if|with) [^,]+, )/;
+const LEAD_IN = /^(?:(?:then )?(?:if|with) [^,]+, |or |then |alternatively, )/;
 
 /** Words a remedy that another party must apply. Waiting needs no request, because every reader can wait. */
 function formatRequest({ actor, text }: Remedy): string {
@@ -54,22 +66,29 @@ function formatRequest({ actor, text }: Remedy): string {
 }
 
 export function renderCondition<Reason extends string>(condition: Condition<Reason>, reader: Reader): Problem<Reason> {
-  const { reason, severity, detail, remedies } = condition;
+  const { reason, title, severity, detail, remedies } = condition;
   const isOwn = (remedy: Remedy): boolean => reader.actors.includes(remedy.actor);
   const formatCommand = (args: readonly string[]): string => ['secagg', ...args.map(reader.quote)].join(' ');
-  const primary = remedies.find((remedy) => isOwn(remedy) && remedy.command !== undefined);
-  const sentences = remedies.map((remedy) => {
-    const text = isOwn(remedy) ? remedy.text : formatRequest(remedy);
-    return remedy.command === undefined || remedy === primary ? text : `${text} (${formatCommand(remedy.command)})`;
-  });
+  const steps = remedies.map((remedy, i): Step => ({
+    text: isOwn(remedy) ? remedy.text : formatRequest(remedy),
+    command: remedy.command === undefined ? null : formatCommand(remedy.command),
+    is_own: isOwn(remedy),
+    is_alternative: remedies.slice(1, i + 1).some(({ text }) => !text.startsWith('then ')),
+  }));
+  const primary = steps.find(({ is_own, command }) => is_own && command !== null);
+  const sentences = steps.map((step) =>
+    step === primary ? step.text : formatAction({ action: step.text, command: step.command }),
+  );
   return {
     reason,
+    title,
     severity,
     detail,
     action: sentences.join('; '),
-    command: primary?.command === undefined ? null : formatCommand(primary.command),
+    command: primary?.command ?? null,
     cluster: condition.cluster ?? null,
     remedies,
+    steps,
   };
 }
 

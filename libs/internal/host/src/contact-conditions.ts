@@ -4,8 +4,13 @@ import { settingName as named } from './settings/setting';
 
 const url = (): string => named('coordinatorUrl');
 
-const defineContactCondition = (reason: string, summary: string, remedies: () => Remedy[]): ConditionType<string> =>
-  defineCondition({ reason, summary, severity: 'broken', detail: (error) => error, remedies });
+const defineContactCondition = (
+  reason: string,
+  title: string,
+  summary: string,
+  remedies: () => Remedy[],
+): ConditionType<string> =>
+  defineCondition({ reason, title, summary, severity: 'broken', detail: (error) => error, remedies });
 
 /**
  * The remedy if nodes have later documents than the fleet directory. It has no command, because `fleet renew` would
@@ -21,6 +26,7 @@ export const RAISE_VERSIONS: Remedy = {
 export const CONTACT_CONDITIONS = {
   coordinator_unreachable: defineContactCondition(
     'coordinator_unreachable',
+    'The coordinator is unreachable',
     'The coordinator does not respond.',
     () => [
       {
@@ -29,11 +35,15 @@ export const CONTACT_CONDITIONS = {
       },
     ],
   ),
-  coordinator_tls: defineContactCondition('coordinator_tls', 'The TLS handshake fails.', () => [
-    { actor: 'node_owner', text: `check the scheme and port in ${url()}, and the server's TLS requirements` },
-  ]),
+  coordinator_tls: defineContactCondition(
+    'coordinator_tls',
+    'The TLS handshake fails',
+    'The TLS handshake fails.',
+    () => [{ actor: 'node_owner', text: `check the scheme and port in ${url()}, and the server's TLS requirements` }],
+  ),
   coordinator_certificate: defineContactCondition(
     'coordinator_certificate',
+    'The TLS certificate is not accepted',
     'The TLS certificate is untrusted, expired or for another name.',
     () => [
       {
@@ -52,6 +62,7 @@ export const CONTACT_CONDITIONS = {
   ),
   coordinator_not_secagg: defineContactCondition(
     'coordinator_not_secagg',
+    'The server is not a coordinator',
     'The server at the URL is not a coordinator.',
     () => [
       {
@@ -62,6 +73,7 @@ export const CONTACT_CONDITIONS = {
   ),
   coordinator_other_release: defineContactCondition(
     'coordinator_other_release',
+    'The coordinator runs another release',
     'The documents have unknown fields.',
     () => [
       {
@@ -73,6 +85,7 @@ export const CONTACT_CONDITIONS = {
   ),
   coordinator_other_fleet: defineContactCondition(
     'coordinator_other_fleet',
+    'The coordinator serves another fleet',
     'Another authority signed the documents.',
     () => [
       {
@@ -83,17 +96,23 @@ export const CONTACT_CONDITIONS = {
       },
     ],
   ),
-  coordinator_outdated: defineContactCondition('coordinator_outdated', 'The coordinator has old documents.', () => [
-    {
-      actor: 'operator',
-      text:
-        'publish the latest documents and a new freshness statement to the coordinator: ' +
-        'its documents are outdated or expired',
-    },
-    RAISE_VERSIONS,
-  ]),
+  coordinator_outdated: defineContactCondition(
+    'coordinator_outdated',
+    "The coordinator's documents are outdated",
+    'The coordinator has old documents.',
+    () => [
+      {
+        actor: 'operator',
+        text:
+          'publish the latest documents and a new freshness statement to the coordinator: ' +
+          'its documents are outdated or expired',
+      },
+      RAISE_VERSIONS,
+    ],
+  ),
   coordinator_refuses: defineContactCondition(
     'coordinator_refuses',
+    'The connection is rejected',
     'The coordinator or a proxy rejects the node.',
     () => [
       {
@@ -106,6 +125,7 @@ export const CONTACT_CONDITIONS = {
   ),
   coordinator_unavailable: defineContactCondition(
     'coordinator_unavailable',
+    'The coordinator is unavailable',
     'The coordinator reports that it is unavailable or overloaded.',
     () => [{ actor: 'operator', text: 'check the coordinator: it reports that it is unavailable or overloaded' }],
   ),

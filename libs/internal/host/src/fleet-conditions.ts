@@ -20,6 +20,7 @@ const CHECK_ID = "or check that this party's id is correct";
 
 const documentsExpired = defineCondition<Facts>({
   reason: 'documents_expired',
+  title: 'A fleet document has expired',
   summary: 'The policy or the roster has expired.',
   severity: 'broken',
   detail: getDetail,
@@ -28,6 +29,7 @@ const documentsExpired = defineCondition<Facts>({
 
 const documentsStale = defineCondition<Facts>({
   reason: 'documents_stale',
+  title: 'The freshness statement is outdated',
   summary: 'There is no recent [freshness statement](fleet.md#keeping-documents-fresh).',
   severity: 'broken',
   detail: getDetail,
@@ -42,6 +44,7 @@ const documentsStale = defineCondition<Facts>({
 
 const notOnRoster = defineCondition<Facts>({
   reason: 'not_on_roster',
+  title: 'The roster lacks this certificate',
   summary: 'The roster has no [certificate](fleet.md#certificates-and-the-roster) for this id.',
   severity: 'broken',
   detail: getDetail,
@@ -55,6 +58,7 @@ const notOnRoster = defineCondition<Facts>({
 
 export const certificateRevoked = defineCondition<Pick<Facts, 'detail' | 'owner'>, 'certificate_revoked'>({
   reason: 'certificate_revoked',
+  title: 'The certificate is revoked',
   summary: 'The authority has revoked the certificate.',
   severity: 'broken',
   detail: getDetail,
@@ -69,6 +73,7 @@ export const certificateRevoked = defineCondition<Pick<Facts, 'detail' | 'owner'
 
 const certificateExpired = defineCondition<Facts>({
   reason: 'certificate_expired',
+  title: 'The certificate is not valid now',
   summary: 'The certificate has expired, or is not valid yet.',
   severity: 'broken',
   detail: getDetail,
@@ -77,6 +82,7 @@ const certificateExpired = defineCondition<Facts>({
 
 const roleMissing = defineCondition<Facts>({
   reason: 'role_missing',
+  title: 'The certificate lacks a role',
   summary: 'The certificate lacks a role that the service needs.',
   severity: 'broken',
   detail: getDetail,
@@ -88,6 +94,7 @@ const roleMissing = defineCondition<Facts>({
 
 const keyMismatch = defineCondition<Facts>({
   reason: 'key_mismatch',
+  title: 'The certificate is for another key',
   summary: 'The certificate is for another key.',
   severity: 'broken',
   detail: getDetail,
@@ -99,6 +106,7 @@ const keyMismatch = defineCondition<Facts>({
 
 const clusterUnknown = defineCondition<Facts>({
   reason: 'cluster_unknown',
+  title: 'The cluster is unknown',
   summary: 'The policy lacks the configured cluster. `secagg fleet show --json` lists the hashes.',
   severity: 'broken',
   detail: getDetail,
@@ -110,6 +118,7 @@ const clusterUnknown = defineCondition<Facts>({
 
 const membersUnknown = defineCondition<Facts>({
   reason: 'members_unknown',
+  title: 'Some members are not on the roster',
   summary: 'The policy names parties that are not on the roster, as it does until every founder has joined.',
   severity: 'broken',
   detail: getDetail,
@@ -121,6 +130,7 @@ const membersUnknown = defineCondition<Facts>({
 
 const tooFewCandidates = defineCondition<Facts>({
   reason: 'too_few_candidates',
+  title: 'There are too few committee candidates',
   summary: 'Too few committee candidates have a valid certificate.',
   severity: 'broken',
   detail: getDetail,

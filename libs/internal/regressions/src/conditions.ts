@@ -9,6 +9,7 @@ interface Facts {
 
 export const modelRegressed = defineCondition<Facts>({
   reason: 'model_regressed',
+  title: 'A model has become worse',
   summary: 'A model has [become worse](../features/regressions.md).',
   severity: 'due',
   detail: ({ detail }) => detail,
@@ -22,6 +23,7 @@ export const modelRegressed = defineCondition<Facts>({
 
 export const trafficCollapsed = defineCondition<Facts>({
   reason: 'traffic_collapsed',
+  title: "A model's traffic has collapsed",
   summary: "A model's [traffic has collapsed](../features/regressions.md).",
   severity: 'note',
   detail: ({ detail }) => detail,
@@ -32,6 +34,7 @@ export const trafficCollapsed = defineCondition<Facts>({
 
 export const historyIncomplete = defineCondition<{ rounds: readonly number[]; cause: string; actor: Actor }>({
   reason: 'regression_history_incomplete',
+  title: 'The regression history is incomplete',
   summary: 'The [regression report](../features/regressions.md) lacks published rounds.',
   severity: 'note',
   detail({ rounds, cause }) {

@@ -11,6 +11,7 @@ interface Differences {
 
 export const differsFromFleet = defineCondition<Differences>({
   reason: 'differs_from_fleet',
+  title: "Your values are far from the fleet's",
   summary:
     "In this node's latest published round, a pair's mean latency or cost exceeded 30 times that of the other " +
     'routers (4 times if it reached the bound), or its success rate was below 10% and theirs above 60%. The check ' +
@@ -60,6 +61,7 @@ const adviseOnPolicy = (isFleetCarrying: boolean): Remedy => ({
 
 export const requestsEncrypted = defineCondition<Encrypted>({
   reason: 'requests_encrypted',
+  title: 'Some requests stayed encrypted',
   summary: "In this node's latest published round, some of its pairs [stayed encrypted](fleet.md#a-minimum-per-pair).",
   severity: 'note',
   detail: ({ round, names, lost, total, carried, minimum }) =>
@@ -134,6 +136,7 @@ function adviseOnScores(scores: SparseScores): Remedy[] {
 
 export const scoresTooFew = defineCondition<SparseScores>({
   reason: 'scores_too_few',
+  title: 'There are too few scores',
   summary:
     "This node's latest published round withheld the quality of a pair at its limit, whose sample had " +
     '[too few scores](../guide/join-a-fleet.md#score-enough-requests).',
@@ -185,6 +188,7 @@ function adviseOnDominance(found: readonly DominatedMeasures[]): Remedy[] {
 
 export const dominatesMeasure = defineCondition<readonly DominatedMeasures[]>({
   reason: 'dominates_measure',
+  title: 'Others may read your averages',
   summary:
     'The node supplied about 40% or more of a published measure, so [other members may read its averages]' +
     '(../guide/privacy.md#what-a-sum-reveals-about-your-router). A minimum of routers per pair does not prevent this.',

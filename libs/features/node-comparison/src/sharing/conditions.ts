@@ -4,6 +4,7 @@ import { DAILY_LIMIT_FACTOR } from '@secagg/node-feature/pair-draw/ledger';
 
 export const sharingPaused = defineCondition<{ cause: string; hasSignals: boolean }>({
   reason: 'sharing_paused',
+  title: 'Shared comparisons are paused',
   summary: '[Shared comparisons](../features/shared-comparisons.md#the-draw) are paused.',
   severity: 'due',
   detail: ({ cause }) => `shared comparisons are paused, because ${cause}`,
@@ -17,6 +18,7 @@ export const sharingPaused = defineCondition<{ cause: string; hasSignals: boolea
 
 export const sharingPairs = defineCondition<{ models: readonly string[]; watched: number; pairs: number }>({
   reason: 'sharing_pairs',
+  title: 'Some shared models are not watched',
   summary: 'The fleet does not watch every pair of `shareModels`.',
   severity: 'due',
   detail: ({ models, watched, pairs }) =>
@@ -34,6 +36,7 @@ export const sharingPairs = defineCondition<{ models: readonly string[]; watched
 
 export const sharingJudge = defineCondition<{ wanted: string; judge: string }>({
   reason: 'sharing_judge',
+  title: 'The fleet uses another judge',
   summary: 'The fleet names another judge than `compareJudge`.',
   severity: 'due',
   detail: ({ wanted, judge }) =>
@@ -54,6 +57,7 @@ export const sharingFailures = defineCondition<{
   priceProblem: string | undefined;
 }>({
   reason: 'sharing_failures',
+  title: 'Shared comparisons are failing',
   summary:
     'Most recent shared comparisons [failed](../features/shared-comparisons.md#status), or a model has no price.',
   severity: 'due',
@@ -70,6 +74,7 @@ export const sharingFailures = defineCondition<{
 
 export const sharingTraffic = defineCondition<{ requests: number; isToday: boolean; dailyRequests: number }>({
   reason: 'sharing_traffic',
+  title: 'The traffic differs from its setting',
   summary: 'The eligible traffic differs from `shareDailyRequests` by more than a factor of 1.5.',
   severity: 'due',
   detail: ({ requests, isToday, dailyRequests }) =>

@@ -3,6 +3,7 @@ import { defineCondition } from '@secagg/conditions';
 
 export const ceilingWithoutDefault = defineCondition({
   reason: 'ceiling_without_default',
+  title: 'Requests name no default model',
   summary: 'Requests name [no default model](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: () => 'the spending ceiling does not apply to requests that name no default model',
@@ -11,6 +12,7 @@ export const ceilingWithoutDefault = defineCondition({
 
 export const ceilingDefaultUnpriced = defineCondition<{ model: string }>({
   reason: 'ceiling_default_unpriced',
+  title: 'The default model has no price',
   summary: 'The default model has [no price](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: ({ model }) =>
@@ -21,6 +23,7 @@ export const ceilingDefaultUnpriced = defineCondition<{ model: string }>({
 
 export const ceilingDefaultFree = defineCondition<{ model: string }>({
   reason: 'ceiling_default_free',
+  title: 'The default model is free',
   summary: 'The default model [is free](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: ({ model }) =>
@@ -30,6 +33,7 @@ export const ceilingDefaultFree = defineCondition<{ model: string }>({
 
 export const ceilingLimitsScores = defineCondition<{ model: string | undefined }>({
   reason: 'ceiling_limits_scores',
+  title: 'The ceiling limits the scores',
   summary: "The ceiling pays for less than half of the judge's scores.",
   severity: 'due',
   detail: ({ model }) =>
@@ -39,6 +43,7 @@ export const ceilingLimitsScores = defineCondition<{ model: string | undefined }
 
 export const billsUnknown = defineCondition<{ models: readonly string[] }>({
   reason: 'bills_unknown',
+  title: "A model's bills are unknown",
   summary: 'The node [cannot see what a model bills](../features/spending.md#models-without-bills).',
   severity: 'due',
   detail: ({ models }) =>
@@ -55,6 +60,7 @@ export const billsUnknown = defineCondition<{ models: readonly string[] }>({
 
 export const ceilingExceeded = defineCondition<{ excessUsd: number }>({
   reason: 'ceiling_exceeded',
+  title: 'Spending exceeded the ceiling',
   summary:
     'Routing [exceeded the ceiling](../features/spending.md#when-the-ceiling-is-exceeded) by over 5% in 24 hours.',
   severity: 'due',

@@ -120,3 +120,7 @@ export function formatMinute(ms: number, timeZone: string | undefined = getTimeZ
 }
 
 export const truncateId = (id: string): string => (id.length > 16 ? `${id.slice(0, 10)}…` : id);
+
+/** Capitalises a message from the service and adds a full stop if needed. */
+export const toSentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

@@ -1,6 +1,6 @@
 /** Folds the notes of a status, which would otherwise push the results off a phone's first screen. */
 import { type JSX } from 'preact';
-import { type DueItem, DueList } from './verdict';
+import { type DueItem, DueList } from './problems';
 
 /**
  * The line that stays visible for each note about privacy. It must fit a phone's width, and it is above the models,

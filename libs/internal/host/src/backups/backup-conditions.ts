@@ -17,9 +17,10 @@ const REMEDIES = {
     'directory, and run `docker compose up --detach`',
 };
 
-const defineBackupCondition = (reason: BackupReason, summary: string) =>
+const defineBackupCondition = (reason: BackupReason, title: string, summary: string) =>
   defineCondition<{ readonly detail: string; readonly setup?: keyof typeof REMEDIES }, BackupReason>({
     reason,
+    title,
     summary,
     severity: 'due',
     detail: ({ detail }) => detail,
@@ -28,16 +29,19 @@ const defineBackupCondition = (reason: BackupReason, summary: string) =>
 
 export const backupFailed = defineBackupCondition(
   'backup_failed',
+  'The daily backup has failed',
   "The coordinator's [daily backup](services.md#daily-backups) has failed, or its timer has stopped.",
 );
 
 export const backupOverdue = defineBackupCondition(
   'backup_overdue',
+  'The daily backup is overdue',
   "The coordinator's timer has made no backup for 27 hours.",
 );
 
 export const databaseReplaced = defineCondition({
   reason: 'database_replaced',
+  title: 'The database was replaced',
   summary:
     'The coordinator has started on an empty database, but [the previous one has a backup](../guide/recover.md#choose-the-backup).',
   severity: 'due',

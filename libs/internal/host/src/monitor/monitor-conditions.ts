@@ -4,6 +4,7 @@ import { type Actor, defineCondition } from '@secagg/conditions';
 /** A client without the token must not be able to make the service look unhealthy, or to choose the text. */
 export const scrapeRejected = defineCondition<{ owner: Actor; advice: string }>({
   reason: 'scrape_rejected',
+  title: 'A metrics request was rejected',
   summary:
     'A request for `/metrics` in the last ten minutes lacked [the monitor token](monitoring.md#protect-the-results). ' +
     'Any client can cause this.',

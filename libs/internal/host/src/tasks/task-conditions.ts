@@ -29,6 +29,7 @@ const CHECK_DATABASE =
 
 export const taskFailing = defineCondition<Facts>({
   reason: 'task_failing',
+  title: 'A background task is failing',
   summary: 'A [background task](#background-tasks) has been failing for at least a minute.',
   severity: 'due',
   detail: ({ task, failingMs, cause }) =>

@@ -17,6 +17,7 @@ export function describeExpiry({ expiresMs, nowMs }: Ending): string {
 
 export const tlsCertificateEnds = defineCondition<Ending & { readonly isIntermediate: boolean }>({
   reason: 'tls_certificate_ends',
+  title: 'The TLS certificate needs renewal',
   summary: "The coordinator's TLS certificate, or an intermediate one, [expires soon](alerts.md#secaggtlsendssoon).",
   severity: 'due',
   detail: (facts) =>
@@ -34,6 +35,7 @@ export const tlsCertificateEnds = defineCondition<Ending & { readonly isIntermed
 
 export const tlsCaEnds = defineCondition<Ending & { readonly owner: 'node_owner' | 'operator' }>({
   reason: 'tls_ca_ends',
+  title: 'The root certificate needs renewal',
   summary: "The root certificate of the coordinator's TLS chain [expires soon](alerts.md#secaggtlsendssoon).",
   severity: 'due',
   detail: (facts) =>
@@ -52,6 +54,7 @@ export const tlsCaEnds = defineCondition<Ending & { readonly owner: 'node_owner'
 
 export const tlsUnchecked = defineCondition<{ readonly cause: string }>({
   reason: 'tls_unchecked',
+  title: 'The TLS certificate cannot be checked',
   summary: "The certificate of the coordinator's nginx site cannot be checked.",
   severity: 'note',
   detail: ({ cause }) => `cannot check when the TLS certificate of the nginx site expires: ${cause}`,
@@ -61,6 +64,7 @@ export const tlsUnchecked = defineCondition<{ readonly cause: string }>({
 /** `file` is undefined if the reader may not see the server's paths. */
 export const tlsFileMissing = defineCondition<{ readonly file: string | undefined }>({
   reason: 'tls_file_missing',
+  title: 'A TLS file is missing',
   summary:
     "The certificate or key of the coordinator's nginx site [has been deleted](services.md#the-tls-certificate).",
   severity: 'due',
