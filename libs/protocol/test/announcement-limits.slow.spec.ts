@@ -60,6 +60,9 @@ const ROUNDS: Record<string, Round> = {
     createSignedLayout({ measures: SIGNED_MEASURES, pairs: { ...pairs, minimum, quotas: true, maxScores: 1 } }),
     buildWatchKeys(['a', 'b']),
   ),
+  'carried totals': createSigned(
+    createSignedLayout({ pairs: { ...pairs, minimum, quotas: true, maxScores: 1, carry: true } }),
+  ),
 };
 
 function listPolicyBounds({ config, epoch }: Round): Bound[] {
@@ -256,6 +259,8 @@ it('covers every optional field of a layout', () => {
     max_scores: true,
     as_presence: true,
     counts_clipping: true,
+    carry: true,
+    carries: true,
   };
   const used = JSON.stringify(Object.values(ROUNDS).map(({ config, policy }) => [config.layout, policy.layout]));
   expect(Object.keys(optional).filter((name) => !used.includes(`"${name}":`))).toEqual([]);

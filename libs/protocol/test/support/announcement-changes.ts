@@ -60,6 +60,7 @@ const ROUND: Changes<Omit<RoundConfig, 'layout' | 'privacy'>> = {
   cluster: replace('0123456789abcdef'),
   round: shift(3),
   start_ms: fc.oneof(shift(1000), replace(undefined)),
+  carried: replace(undefined, { rounds: [{ round: 1, start_ms: 0 }], keys: [{ key: 0, requests: 1, scores: 0 }] }),
   round_time_ms: shift(1000),
   send_from_ms: shift(1000),
   deadline_ms: shift(1000),

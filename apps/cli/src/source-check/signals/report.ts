@@ -226,6 +226,8 @@ function formatPrediction({ prediction: { routers, epsilon, period_s: periodS, p
       `Too few requests leave ${pluralise(encrypted, 'pair')} encrypted. If that affects most requests, a production fleet runs its rounds less often. With --owners one, it decrypts every pair.`,
     pairs.some(countEncrypted) &&
       'An encrypted measure has too few values to show that more than one router supplied it. Combining rounds does not decrypt it.',
+    (encrypted > 0 || pairs.some(countEncrypted)) &&
+      'This predicts single rounds. By default, a production fleet tries an encrypted pair or quality once more, after one or four weeks.',
     ...listMeasureNotes({ ...result, withheld: [] }),
     isAnyWithheld &&
       'A result withholds the values that are mostly noise, unless you combine enough rounds. Latencies and costs have less noise if your router allows a lower --max-latency-s or --max-usd-per-million-tokens.',
