@@ -109,6 +109,25 @@ describe('with periods', () => {
     expect(await node.send(...first, ...late, late[0])).toMatchObject({ accepted: 7, skipped: { duplicate: 101 } });
   });
 
+  describe('after the ordinary ids have expired', () => {
+    it.each([
+      ['a changed time', [{ id: 'a' }], { id: 'a' }],
+      ['spans in another order', [{ id: 'child', other_ids: ['parent'] }], { id: 'parent', other_ids: ['child'] }],
+      [
+        'a span that a repetition has added',
+        [{ id: 'child' }, { id: 'child', other_ids: ['parent'] }],
+        { id: 'parent' },
+      ],
+      ['only the retry', [{ id: 'attempt-1', other_ids: ['call'] }], { id: 'attempt-2', other_ids: ['call'] }],
+    ])('recognises a call with %s', async (_, earlier, later) => {
+      for (const call of earlier) await node.send({ ...call, time_ms: START_MS });
+      // The node accepts only the later of the two times.
+      await node.advance(PERIOD_MS + 2 * MINUTE_MS);
+      const answer = await node.send({ ...later, time_ms: START_MS + 3 * MINUTE_MS });
+      expect(answer).toMatchObject({ accepted: 0, skipped: { duplicate: 1 } });
+    });
+  });
+
   it('counts the calls whose time it does not accept', async () => {
     const times = [undefined, START_MS - PERIOD_MS - 1, START_MS - PERIOD_MS, START_MS + HOUR_MS];
     expect(await node.send(...times.map((timeMs) => ({ id: String(timeMs), time_ms: timeMs })))).toMatchObject({

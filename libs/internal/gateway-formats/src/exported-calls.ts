@@ -24,7 +24,7 @@ export type ExportedCall = z.input<typeof exportedCall>;
 const envelope = exportedCall.extend({ observation: z.unknown() });
 
 interface ParsedCall {
-  readonly id: string;
+  readonly ids: readonly string[];
   readonly timeMs: number | undefined;
   readonly row: ReportedRow;
 }
@@ -44,8 +44,9 @@ function parseCall(value: unknown, aliases: Aliases | undefined): ParsedCall | R
   }
   const parsed = parseObservationRow(call.observation, aliases, GENERAL_TASK);
   if ('problem' in parsed) return parsed;
-  const others = (call.other_ids ?? []).map((other) => idsOfPlain(other).own);
+  const { other_ids: otherIds = [], time_ms: timeMs } = call;
+  const others = otherIds.map((other) => idsOfPlain(other).own);
   const links = others.map((name) => ({ name, rivals: [], partners: [name] }));
   const ids = { ...idsOfPlain(call.id), others, links };
-  return { id: call.id, timeMs: call.time_ms, row: { ...toIncomingRow(parsed.observation), ids, isExported: true } };
+  return { ids: [call.id, ...otherIds], timeMs, row: { ...toIncomingRow(parsed.observation), ids, isExported: true } };
 }

@@ -365,6 +365,7 @@ export const observationMigrations: readonly Migration[] = [
   `
       -- The calls of exported logs. exported-calls.ts explains the columns.
       CREATE TABLE exported_call (minute INTEGER NOT NULL, hash TEXT NOT NULL, PRIMARY KEY (minute, hash)) WITHOUT ROWID;
+      CREATE UNIQUE INDEX exported_call_by_hash ON exported_call (hash);
       CREATE TABLE export_state (horizon_ms INTEGER, first_export_ms INTEGER, gateway_ms INTEGER, key_check TEXT);
       INSERT INTO export_state (gateway_ms) SELECT last_arrival_ms FROM account_state;
     `,

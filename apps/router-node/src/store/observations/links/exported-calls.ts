@@ -7,7 +7,7 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { SecaggError } from '@secagg/schema';
-import { DAY_MS, MAX_SIGNAL_SKEW_MS as MAX_SKEW_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS, MAX_SIGNAL_SKEW_MS as MAX_SKEW_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type PeriodTable } from '../claims/periods';
 import { type RequesterHash } from '../rows/requester-hash';
 
@@ -17,10 +17,13 @@ const WINDOW_MS = 7 * DAY_MS;
 const GATEWAY_SILENCE_MS = DAY_MS;
 /** A call without a time is older than all others. */
 const NO_TIME_MS = -1;
+/** A call stays in the table for this much longer, because its retry or another export can have a later time. */
+const TIME_TOLERANCE_MS = HOUR_MS;
 const CHUNK = 5000;
 
-export interface ExportedId {
-  readonly id: string;
+export interface ExportedIds {
+  /** A call that shares any of these is the same call, whatever its time. */
+  readonly ids: readonly string[];
   readonly timeMs: number | undefined;
 }
 
@@ -89,16 +92,20 @@ export class ExportedCalls {
   }
 
   /** Remembers calls whose times are accepted, and returns true for each one that is new. */
-  add(calls: readonly ExportedId[], nowMs: number): boolean[] {
+  add(calls: readonly ExportedIds[], nowMs: number): boolean[] {
     if (calls.length === 0) return [];
     this.database.run('UPDATE export_state SET first_export_ms = ? WHERE first_export_ms IS NULL', nowMs);
-    const rows = calls.map(({ id, timeMs = NO_TIME_MS }) => [toMinute(timeMs), this.hash(`export ${id}`)]);
-    const sql = `SELECT json_group_array(key) FROM json_each(?)
-                 WHERE EXISTS (SELECT 1 FROM exported_call WHERE minute = value ->> 0 AND hash = value ->> 1)`;
-    const known = new Set(JSON.parse(this.database.get(sql, JSON.stringify(rows))?.[0] as string) as number[]);
-    const added = JSON.stringify(rows.filter((_, index) => !known.has(index)));
-    this.database.run('INSERT OR IGNORE INTO exported_call SELECT value ->> 0, value ->> 1 FROM json_each(?)', added);
-    return rows.map((_, index) => !known.has(index));
+    const rows = JSON.stringify(
+      calls.flatMap(({ ids, timeMs = NO_TIME_MS }, index) =>
+        ids.map((id) => [toMinute(timeMs), this.hash(`export ${id}`), index]),
+      ),
+    );
+    const sql = `SELECT json_group_array(value ->> 2) FROM json_each(?)
+                 WHERE EXISTS (SELECT 1 FROM exported_call WHERE hash = value ->> 1)`;
+    const known = new Set(JSON.parse(this.database.get(sql, rows)?.[0] as string) as number[]);
+    // A known call can have further ids by now.
+    this.database.run('INSERT OR IGNORE INTO exported_call SELECT value ->> 0, value ->> 1 FROM json_each(?)', rows);
+    return calls.map((_, index) => !known.has(index));
   }
 
   /** Stops accepting the calls that have happened so far, because a restore or a loss of the store has forgotten some. */
@@ -108,7 +115,7 @@ export class ExportedCalls {
 
   /** Forgets some of the calls that are too old to be accepted. @returns whether none remain */
   deleteExpiredChunk(nowMs: number): boolean {
-    const cutoffMs = this.findCutoff(nowMs);
+    const cutoffMs = this.findCutoff(nowMs) - TIME_TOLERANCE_MS;
     if (cutoffMs === -Infinity) return true;
     this.rejectStoredCalls(toMinute(cutoffMs));
     const sql = `DELETE FROM exported_call
