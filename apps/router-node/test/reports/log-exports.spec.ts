@@ -119,6 +119,14 @@ describe("Langfuse's observations", () => {
   it('have the task that --columns selects', async () => {
     expect((await readLog(JSON.stringify(row), 'task=name')).calls[0].observation.task).toBe('code');
   });
+
+  it('have a note if --columns selects a missing column', async () =>
+    expect((await readLog(JSON.stringify(row), 'task=use')).account.notes).toContain('found no column use for task'));
+});
+
+it.each(['langfuse', 'litellm_spend'] as const)('reads an added column task in %s', async (format) => {
+  const { calls } = await readLog(writeCsv([{ ...WRITERS[format].toRow(WEEK[1]), task: 'code' }]));
+  expect(calls[0].observation.task).toBe('code');
 });
 
 // Phoenix 23.7.0 returned this page from `/v1/projects/default/spans`, for calls that OpenInference 0.1.82 traced. Each

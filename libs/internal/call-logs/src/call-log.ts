@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { InvalidValueError } from '@secagg/host';
 import { type LogRules } from '@secagg/row-files';
 import { AccountBuilder, describeUncountedRows, type LogAccount, type LoggedCall } from './account';
+import { isHeader } from './column-finder';
 import { type ColumnMap } from './columns';
 import { isSpanExport, SPAN_EXPORTS } from './exports/known-exports';
 import { readLiteLlmLog, readOtlpLog } from './gateway-reader';
@@ -28,7 +29,8 @@ function createRules(map: ColumnMap | undefined): LogRules {
   const named = map?.entries.flatMap(([field, column]) =>
     field === 'model' ? column.toLowerCase().split('.', 1) : [],
   );
-  return { isRowKey: (key) => /model/i.test(key) || named?.includes(key.toLowerCase()) === true };
+  const isRowKey = (key: string): boolean => /model/i.test(key) || named?.includes(key.toLowerCase()) === true;
+  return { isRowKey, isHeader: (names) => names.some(isRowKey) && isHeader(names, map) };
 }
 
 /**

@@ -57,6 +57,17 @@ export function findHeader(candidates: readonly HeaderCandidate[], map: ColumnMa
   return header ? { ...header, usedColumns: [] } : selectHeader(candidates, map);
 }
 
+/** Returns true if a file could start with these names. */
+export function isHeader(names: readonly string[], map: ColumnMap | undefined): boolean {
+  try {
+    findHeader([{ names, line: 1, offset: 0, delimiter: ',', continuesTable: false }], map);
+    return true;
+  } catch (error) {
+    if (error instanceof InvalidValueError) return false;
+    throw error;
+  }
+}
+
 export class ColumnFinder {
   /** The export to which the file belongs. The first row with its signature decides for all further rows. */
   exportName: ExportName | undefined;
@@ -95,7 +106,7 @@ export class ColumnFinder {
     const unused = [...this.unused].map(formatName);
     if (unused.length > MAX_LISTED_COLUMNS) unused.splice(MAX_LISTED_COLUMNS, Infinity, 'and more');
     if (unused.length > 0) notes.push(`ignored unused columns: ${unused.join(', ')}`);
-    if (this.exportColumns) notes.push(...this.exportColumns.notes);
+    if (this.exportColumns) notes.push(...this.exportColumns.listNotes());
     else
       for (const [field, column] of this.map?.entries ?? [])
         if (column !== '' && !this.usedFields.has(field))
@@ -112,7 +123,7 @@ export class ColumnFinder {
       const name = recogniseExport(keys);
       if (name && !isSpanExport(name)) {
         this.exportName = name;
-        this.exportColumns = new ExportColumns(CALL_EXPORTS[name], this.map, row);
+        this.exportColumns = new ExportColumns(CALL_EXPORTS[name], this.map);
         return this.exportColumns.find(row);
       }
     }

@@ -46,6 +46,24 @@ it('rejects a CSV file whose decimal commas split many rows', () =>
     '5 damaged rows of 10, starting at line 7',
   ));
 
+describe('joined CSV files', () => {
+  const FIRST = createTable([20, 'm,1,2']);
+
+  it('can have headers without any common name', async () => {
+    const { calls } = await readLog(`${FIRST}\nmodel_name,ok,latency_ms\nm,1,250`);
+    expect(calls.at(-1)?.observation.latency_s).toBe(0.25);
+  });
+
+  it('are rejected if a different header continues the previous line', () =>
+    expect(readLog(`${FIRST}model,success,latency_ms\nm,1,250`)).rejects.toThrow('another header within line 21'));
+
+  it('lose only one row if the same header continues the previous line', async () =>
+    expect((await readLog(FIRST + FIRST)).account).toMatchObject({ counted: 39, rejected: [{ rows: 1 }] }));
+
+  it('have no header in a row of words', async () =>
+    expect((await readLog(`${FIRST}\nmodel,ok,\nm,1,2,which model,is best`)).account.counted).toBe(21));
+});
+
 describe('an export that a spreadsheet has saved', () => {
   it('does not silently lose a cost with a decimal comma', () =>
     expect(readLog('request_id;startTime;spend\na;2026-01-31;0,004')).rejects.toThrow('spend must be a plain number'));

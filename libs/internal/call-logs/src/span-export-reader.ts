@@ -24,6 +24,9 @@ export async function readSpanExport(
   for (const [field, column] of map?.entries ?? [])
     if (field === 'task') taskPaths.push(column);
     else account.notes.add(`ignored --columns ${field}, because the format defines that field`);
+  const missingPaths = new Set(taskPaths.filter((path) => path !== ''));
+  // An empty column ignores the field.
+  if (!taskPaths.includes('')) taskPaths.push('task');
   for await (const rows of files.readRows({ selectHeader: (lines) => findHeader(lines, map), log: rules }, onProgress))
     for (const { place, value, damage } of rows) {
       const cells = asObject(value);
@@ -32,6 +35,8 @@ export async function readSpanExport(
         continue;
       }
       const row = new ExportRow(cells);
+      for (const path of missingPaths) if (row.has(path)) missingPaths.delete(path);
       await replay.addRow('traces', JSON.stringify(declaration.toSpan(row, row.get(...taskPaths))), place);
     }
+  for (const path of missingPaths) account.notes.add(`found no column ${path} for task`);
 }

@@ -87,13 +87,24 @@ export class CsvRowParser implements RowParser {
     const found = cells.map(normaliseName);
     if (!this.options.log) return found.every((name, i) => name === names[i]);
     const [before, after] = [names, found].map((list) => new Set(list.filter((name) => name !== '')));
-    return before.intersection(after).size > Math.max(1, Math.min(before.size, after.size) / 2);
+    if (before.intersection(after).size > Math.max(1, Math.min(before.size, after.size) / 2)) return true;
+    return this.options.log.isHeader?.(found) ?? false;
   }
 
-  private toRow({ cells, line }: CsvRecord, { keys, template }: ColumnNames): FileRow {
+  /** If a part lacks its last line break, `cat` appends the next header to a row, which hides the header's first name. */
+  private endsWithOtherHeader(cells: readonly string[], columns: ColumnNames): boolean {
+    const { names } = columns;
+    const header = [names[0], ...cells.slice(names.length)];
+    return header.length > 2 && header.map(normaliseName).join() !== names.join() && this.isHeader(header, columns);
+  }
+
+  private toRow({ cells, line }: CsvRecord, columns: ColumnNames): FileRow {
+    const { keys, template } = columns;
     const { isFreeText, log } = this.options;
     // Spreadsheets pad rows with empty cells.
     const isLong = cells.length > keys.length && !cells.slice(keys.length).every(isBlank);
+    if (isLong && log && this.endsWithOtherHeader(cells, columns))
+      throw new InvalidValueError(`has another header within line ${line}; add a line break before that header`);
     if (isLong || (cells.length < keys.length && !isFreeText)) {
       const fix = isLong
         ? 'put double quotes around a cell that contains the delimiter'

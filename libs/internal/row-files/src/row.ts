@@ -22,6 +22,8 @@ export interface FileRow {
 export interface LogRules {
   /** Returns true if an object with this key is a row, even if it also has a list with a name such as `data`. */
   readonly isRowKey: (key: string) => boolean;
+  /** Returns true if these normalised cells are a joined CSV file's header, however much it differs from the previous one. */
+  readonly isHeader?: (names: readonly string[]) => boolean;
 }
 
 /** Converts the chunks of a text to rows. */

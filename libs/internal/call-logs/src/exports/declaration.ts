@@ -40,7 +40,7 @@ export interface CallExport extends Declaration {
 export interface SpanExport extends Declaration {
   /**
    * Returns the row as a span in OTLP JSON.
-   * @param task the value of the column that `--columns` has chosen for the task, if there is one
+   * @param task the value of the user's column for the task, if there is one
    */
   readonly toSpan: (row: ExportRow, task: unknown) => JsonObject;
 }

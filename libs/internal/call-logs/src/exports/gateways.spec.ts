@@ -117,6 +117,16 @@ describe('--columns with an export', () => {
     expect(calls[0].observation.task).toBe('code');
   });
 
+  it('applies to a key that the first row lacks', async () => {
+    const rows = [ANSWERS.bedrock, { ...ANSWERS.bedrock, requestId: 'b', requestMetadata: { use: 'code' } }];
+    const { calls, account } = await readLog(JSON.stringify(rows), 'task=requestMetadata.use');
+    expect(calls.map(({ observation }) => observation.task)).toEqual(['general', 'code']);
+    expect(account.notes.join()).not.toContain('found no column');
+  });
+
+  it('reports a column that no row has', async () =>
+    expect((await readChanged('bedrock', {}, 'task=use')).account.notes).toContain('found no column use for task'));
+
   it('replaces and ignores fields', async () => {
     const { calls } = await readChanged('portkey', {}, 'model=AI org,cost_usd=');
     expect(calls[0].observation).toEqual({

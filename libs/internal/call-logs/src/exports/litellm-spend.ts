@@ -104,7 +104,7 @@ function listValues(
   return {
     id: toRequesterId(row.get('request_id')),
     model: servedModel ?? model,
-    task,
+    task: row.get('task') ?? task,
     success,
     // A retry's times are not those of the first attempt, and older versions record no duration for a failure.
     latency_s: isRetry || latency === 0 ? undefined : latency,
