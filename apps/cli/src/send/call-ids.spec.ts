@@ -29,6 +29,16 @@ it('gives overlapping exports one id for each call, in any order', () =>
     }),
   ));
 
+it('gives each call one id if every export numbers its rows from 1', () =>
+  fc.assert(
+    fc.property(log, fc.nat(5), fc.nat(5), (calls, end, overlap) => {
+      const exports = [select(calls, 0, end), select(calls, end + 1 - overlap, 5)].map((rows) =>
+        rows.map((row, index) => ({ ...row, observation: { ...row.observation, id: String(index + 1) } })),
+      );
+      expect(new Set(exports.flatMap(listIds)).size).toBe(calls.length);
+    }),
+  ));
+
 it('treats the files of a directory as separate exports', () =>
   fc.assert(
     fc.property(log, (calls) => {

@@ -1,6 +1,6 @@
 /** Gives each call of one log an id that it also has in any other export (docs/design/adr/0342-exports-count-once.md). */
 import { hash } from 'node:crypto';
-import { type LoggedCall } from '@secagg/call-logs';
+import { type LoggedCall, mayBeRowNumber } from '@secagg/call-logs';
 import { type ExportedCall, MAX_OTHER_IDS } from '@secagg/gateway-formats/exported-calls';
 
 /** The result has 132 bits. */
@@ -15,7 +15,8 @@ export class CallIds {
     // The files of a directory can overlap.
     if (file !== this.file) this.occurrences.clear();
     this.file = file;
-    const [own = id, ...others] = reportIds?.slice(0, 1 + MAX_OTHER_IDS).map(digest) ?? [];
+    const stableId = id !== undefined && timeMs !== undefined && mayBeRowNumber(id) ? undefined : id;
+    const [own = stableId, ...others] = reportIds?.slice(0, 1 + MAX_OTHER_IDS).map(digest) ?? [];
     const wholeMs = timeMs === undefined ? undefined : Math.floor(timeMs);
     return {
       id: own ?? this.derive(observation, wholeMs),

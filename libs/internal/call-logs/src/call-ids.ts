@@ -6,6 +6,10 @@ import { type LoggedCall } from './account';
 const EXPONENT = /^\d(?:[.,]\d+e\+?|e\+)\d\d$/i;
 /** A spreadsheet replaces the digits after the 15th with zeros, and JavaScript those after the 17th. */
 const MAYBE_ROUNDED = /^\d{15,30}0$/;
+const SHORT_NUMBER = /^\d{1,9}$/;
+
+/** Whether the id can be the row's position, which every export assigns anew. */
+export const mayBeRowNumber = (id: string): boolean => SHORT_NUMBER.test(id);
 
 export const ROUNDED_IDS_NOTE =
   'ignored ids that were rounded, as in 1.79E+18; export them as text to detect duplicates';
@@ -27,9 +31,9 @@ export class RecentIds {
   private next = 0;
 
   /** Returns false if the id is a duplicate. */
-  add(cell: string): boolean {
+  add(cell: string, timeMs: number | undefined): boolean {
     // A cell is a slice that retains its whole chunk of the file. The engine copies a concatenation before it slices it.
-    const id = ` ${cell}`.slice(1);
+    const id = (mayBeRowNumber(cell) ? ` ${cell}:${timeMs}` : ` ${cell}`).slice(1);
     if (this.ids.has(id)) return false;
     this.ids.delete(this.order[this.next]);
     this.ids.add(id);

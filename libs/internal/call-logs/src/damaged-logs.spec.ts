@@ -105,6 +105,13 @@ describe('a directory', () => {
     }
   }
 
+  it('counts the calls of files that each number their rows from 1', async () => {
+    const createDay = (day: number): string =>
+      [`id,time,${HEADER}`, ...[1, 2, 2].map((id) => `${id},2026-01-0${day}T10:00:0${id}Z,m,1,1`)].join('\n');
+    const { account } = await readDirectory({ 'day-1.csv': createDay(1), 'day-2.csv': createDay(2) });
+    expect(account).toMatchObject({ counted: 4, skipped: { duplicate: 2 } });
+  });
+
   it('is one log, whose files can repeat rows', async () => {
     const { calls, account } = await readDirectory({
       'day-9.csv': `id,${HEADER}\na,m,1,1\nb,m,1,2`,

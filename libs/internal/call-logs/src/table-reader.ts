@@ -122,7 +122,7 @@ function countCall(parsed: LoggedCall, ids: RecentIds, account: AccountBuilder):
   const call = repairId(parsed);
   if (call !== parsed && call.observation.id === undefined) account.notes.add(ROUNDED_IDS_NOTE);
   const { id, task, ranking_id: rankingId, fallback_of: fallbackOf } = call.observation;
-  if (id !== undefined && !ids.add(id)) account.skip('duplicate');
+  if (id !== undefined && !ids.add(id, call.timeMs)) account.skip('duplicate');
   else if (isWatchTask(task)) account.skip('reserved_name');
   else if (rankingId !== undefined || fallbackOf !== undefined) account.skip('routed');
   else account.count(call);
