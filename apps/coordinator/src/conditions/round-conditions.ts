@@ -2,7 +2,7 @@
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { CHECK_NODE_STATUS, DIAGNOSE_NODE } from './router-conditions';
 
-export interface Shortfall {
+interface Shortfall {
   /** The number of routers that declined the round. */
   readonly declined: number;
   /** True if too few routers were connected and willing, so that more time would not have helped. */

@@ -69,7 +69,7 @@ async function checkNextRound(fleet: StatusFleet, faults: ReadonlyMap<Member, Re
   const situation = members.map(
     (member) => `${member.id}: ${[...(faults.get(member) ?? [])].join(' and ') || 'ready'}`,
   );
-  const expectEqual = (subject: string, actual: unknown, expected: unknown): void => {
+  const expectEqual = (subject: string, actual: boolean | undefined, expected: boolean | undefined): void => {
     if (actual !== expected)
       stage.fail(`with ${situation.join(', ')}, expected ${subject} to be ${expected}, got ${actual}`);
   };
