@@ -1,4 +1,5 @@
 /** The `preview` command, which shows what a fleet would publish for some routers' logs. */
+import { setFlagsFromString } from 'node:v8';
 import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Command as Commander } from 'commander';
@@ -71,6 +72,8 @@ export function previewCommand(): Commander {
     .action(async (paths, { csv, json, ...options }, output) => {
       if (csv && json) throw new UsageError('--csv cannot be combined with --json');
       if (options.nodes && options.routers) throw new UsageError('--routers cannot be combined with --nodes');
+      // Rows are garbage almost immediately, so a larger young generation would cost about 40 MB and save no time.
+      setFlagsFromString('--semi-space-growth-factor=1');
       const { report, simulated } = await runPreview(paths, options, throttleProgress(output, json));
       if (!csv) return new CommandResult(report, formatPreview(report, simulated));
       output.err(formatReading(report));
