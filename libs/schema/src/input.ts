@@ -28,7 +28,7 @@ function hasNullMember(value: unknown, depth: number): value is object {
   // This runs for every observation, and a loop is several times faster than `Object.values`.
   for (const name in value) {
     const member: unknown = value[name as keyof object];
-    if (member === null || hasNullMember(member, depth - 1)) return true;
+    if (typeof member === 'object' && (member === null || hasNullMember(member, depth - 1))) return true;
   }
   return false;
 }

@@ -64,15 +64,18 @@ export function sumPair(layout: RoundLayout, calls: PairCalls, limits: PairLimit
   const vector = new Float64Array(layout.fields.length);
   const addRequest = getRequestAdder(layout.fields);
   const [countedScores, uncountedScores]: ScoredRow[][] = [[], []];
-  for (let id = 0; id < count; id++) {
+  const countedRows = new Uint32Array(counted);
+  for (let id = 0, found = 0; id < count; id++) {
     const draw = drawNumber(id, stream);
     if (draw > highestStored) continue;
     const row = rows[count === rows.length ? id : Math.floor((id * rows.length) / count)];
-    if (draw <= highestCounted) table.addTo(vector, row, addRequest);
+    if (draw <= highestCounted) countedRows[found++] = row;
     const quality = table.getValue(row, QUALITY);
     if (!Number.isNaN(quality))
       (draw <= highestCounted ? countedScores : uncountedScores).push({ id, key: KEY, draw, quality });
   }
+  // A pair's rows are scattered. The short loop above has loaded them into the processor's cache, several at a time.
+  for (let i = 0; i < counted; i++) table.addTo(vector, countedRows[i], addRequest);
   const excess = removeExcessScores(pairLayout, vector, KEY, countedScores);
   if (countedScores.length < SCORES_PER_PAIR) addExtraScores(pairLayout, vector, uncountedScores, SCORES_PER_PAIR);
   limitPresence(pairLayout, vector);

@@ -1,7 +1,6 @@
 /** Computes a pair's values from all calls of the week or of a longer span, without limits, minimums or noise. */
 import { type DisplayedQuantity, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
-import { locateMeasure } from './call-table';
-import { type GroupedCalls } from './group-calls';
+import { type CallTable, locateMeasure } from './call-table';
 import { type SimulatedWeek } from './simulate-week';
 
 export interface PairTruth {
@@ -33,16 +32,12 @@ export function computeTruth(simulated: SimulatedWeek, pair: number): PairTruth 
   const { key, requests, spanRounds } = traffic[pair];
   const values: PairTruth['values'] = { total_samples: requests };
   const supply: Record<string, PairTruth['supply'][string]> = {};
-  const bySpan = new Map<number, Sample[][]>();
-  const getSamples = (rounds: number, measure: number): Sample[] => {
-    if (!bySpan.has(rounds)) bySpan.set(rounds, readSpan(simulated, pair, rounds));
-    return (bySpan.get(rounds) ?? []).map((part) => part[measure]).filter((sample) => sample.values.length > 0);
-  };
   for (const [index, measure] of MEASURES.entries()) {
-    const ofWeek = getSamples(week.rounds, index);
+    const ofWeek = readSpan(simulated, pair, index, week.rounds);
     const routers = sumSamples(ofWeek, () => 1);
     supply[measure.policyName] = { requests: Math.round(week.repeats * countValues(ofWeek)), routers };
-    const samples = getSamples(spanRounds[measure.name === 'quality' ? 'scores' : 'requests'], index);
+    const rounds = spanRounds[measure.name === 'quality' ? 'scores' : 'requests'];
+    const samples = rounds === week.rounds ? ofWeek : readSpan(simulated, pair, index, rounds);
     if (samples.length === 0) continue;
     if (measure.name === 'successes' && spanRounds.requests > week.rounds)
       values.total_samples = Math.round(week.repeats * countValues(samples));
@@ -62,26 +57,28 @@ export function computeTruth(simulated: SimulatedWeek, pair: number): PairTruth 
 }
 
 /** Returns the samples of the latest rounds. A span that exceeds the logs repeats them, which raises their weights. */
-function readSpan({ sources, week: { loggedRounds } }: SimulatedWeek, pair: number, rounds: number): Sample[][] {
+function readSpan({ sources, week }: SimulatedWeek, pair: number, measure: number, rounds: number): Sample[] {
+  const { loggedRounds } = week;
   const [times, rest] = [Math.floor(rounds / loggedRounds), rounds % loggedRounds];
-  return sources.flatMap(({ calls, routers }) => [
-    readSamples(calls, calls.list(pair, 0, rest), (times + 1) * routers),
-    ...(times > 0 ? [readSamples(calls, calls.list(pair, rest, loggedRounds), times * routers)] : []),
-  ]);
+  const samples = sources.flatMap(({ calls, routers }) => {
+    const read = (from: number, to: number, weight: number): Sample => ({
+      values: readValues(calls.log.calls, calls.list(pair, from, to), measure),
+      routers: weight * routers,
+    });
+    return [read(0, rest, times + 1), ...(times > 0 ? [read(rest, loggedRounds, times)] : [])];
+  });
+  return samples.filter(({ values }) => values.length > 0);
 }
 
-/** Returns one sample for each of `MEASURES`. */
-function readSamples(calls: GroupedCalls, rows: Uint32Array, routers: number): Sample[] {
-  const buffers = MEASURES.map(() => new Float32Array(rows.length));
-  const lengths = MEASURES.map(() => 0);
-  for (const row of rows) {
-    const isFailure = calls.log.calls.getValue(row, SUCCESS) === 0;
-    for (let index = 0; index < MEASURES.length; index++) {
-      const value = calls.log.calls.getValue(row, index);
-      if (!Number.isNaN(value) && !(isFailure && OMITS_FAILURES[index])) buffers[index][lengths[index]++] = value;
-    }
+function readValues(table: CallTable, rows: Uint32Array, measure: number): Float32Array {
+  const values = new Float32Array(rows.length);
+  const omitsFailures = OMITS_FAILURES[measure];
+  let length = 0;
+  for (let i = 0; i < rows.length; i++) {
+    const value = table.getValue(rows[i], measure);
+    if (!Number.isNaN(value) && !(omitsFailures && table.getValue(rows[i], SUCCESS) === 0)) values[length++] = value;
   }
-  return buffers.map((buffer, index) => ({ values: buffer.subarray(0, lengths[index]), routers }));
+  return values.subarray(0, length);
 }
 
 const computeMean = (samples: readonly Sample[], cap: number): number =>

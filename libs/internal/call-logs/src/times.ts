@@ -24,6 +24,7 @@ const ISO_TIME = /^\d{4}-\d\d-\d\d[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1
 const NUMBER = /^\d+([.,]\d+)?(e\+?\d+)?$/i;
 const FILLERS = /\b(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*|at|of)\b|(?<=\d)(?:st|nd|rd|th|t)\b/gi;
 const ZERO = '0'.charCodeAt(0);
+const POWERS_OF_TEN = Array.from({ length: 10 }, (_, exponent) => 10 ** exponent);
 const NO_ZONE_NOTE = 'read times without a zone as UTC';
 const FORMAT_HINT = 'write times as in 2026-01-31T12:00:00Z';
 
@@ -122,7 +123,7 @@ export class TimeReader {
    * @throws AmbiguousCellError if the cells so far do not decide its value
    */
   read(cell: string, field: string, column: string): number {
-    const isoMs = ISO_TIME.test(cell) ? this.readIsoTime(cell) : undefined;
+    const isoMs = this.readIsoTime(cell);
     if (isoMs !== undefined) return isoMs;
     const text = expandCompactTime(cell);
     if (NUMBER.test(text)) return this.readNumber(text);
@@ -143,16 +144,19 @@ export class TimeReader {
     return day + (clock ? readClock(clock) : 0);
   }
 
-  private readIsoTime(text: string): number | undefined {
+  /** Returns undefined unless the text is a valid time in the usual form. */
+  readIsoTime(text: string): number | undefined {
+    if (!ISO_TIME.test(text)) return undefined;
     const date = 10_000 * readDigits(text, 0, 4) + 100 * readDigits(text, 5, 7) + readDigits(text, 8, 10);
-    const day = this.isoDays.get(date) ?? this.findDays(text.slice(0, 10)).at(0);
+    const known = this.isoDays.get(date);
+    const day = known ?? this.findDays(text.slice(0, 10)).at(0);
     if (day === undefined) return undefined;
-    if (!this.isoDays.has(date)) this.isoDays.set(date, day);
+    if (known === undefined) this.isoDays.set(date, day);
     const hasZone = text[text.length - 1] === 'Z';
     if (!hasZone) this.notes.add(NO_ZONE_NOTE);
     const end = text.length - Number(hasZone);
     const wholeSeconds = 60 * (60 * readDigits(text, 11, 13) + readDigits(text, 14, 16)) + readDigits(text, 17, 19);
-    return day + 1000 * wholeSeconds + (end > 20 ? (1000 * readDigits(text, 20, end)) / 10 ** (end - 20) : 0);
+    return day + 1000 * wholeSeconds + (end > 20 ? (1000 * readDigits(text, 20, end)) / POWERS_OF_TEN[end - 20] : 0);
   }
 
   private readNumber(text: string): number {

@@ -20,6 +20,9 @@ export function readCount(value: unknown): number {
   return count > 0 && count <= MAX_COUNT ? count : 0;
 }
 
+const isInvalidCount = (count: number | undefined): boolean =>
+  count !== undefined && !(Number.isInteger(count) && count === readCount(count));
+
 /** Returns counts in which the input includes the cache, and the output includes reasoning. */
 export function toTokenUsage(reported: ReportedTokens): TokenUsage {
   const stated: StatedTokens = {
@@ -46,12 +49,12 @@ export function toTokenUsage(reported: ReportedTokens): TokenUsage {
  * @returns NaN if the stated total is not a count, or if the report has no total and a part is not a count
  */
 export function countTokens(usage: TokenUsage, { input, output, total }: ReportedTokens): number | undefined {
-  const stated = (asNumber(total) === undefined ? [input, output] : [total])
-    .map(asNumber)
-    .filter((count) => count !== undefined);
-  if (!stated.every((count) => Number.isInteger(count) && count === readCount(count))) return NaN;
+  const hasTotal = asNumber(total) !== undefined;
+  const first = asNumber(hasTotal ? total : input);
+  const second = hasTotal ? undefined : asNumber(output);
+  if (isInvalidCount(first) || isInvalidCount(second)) return NaN;
   if (usage.input > 0 || readCount(total) > 0) return Math.max(readCount(total), usage.input + usage.output);
-  return stated.length > 0 && usage.output === 0 ? 0 : undefined;
+  return (first ?? second) !== undefined && usage.output === 0 ? 0 : undefined;
 }
 
 /** Returns the cached tokens if the stated input excludes them, as Anthropic's does, and otherwise 0. */

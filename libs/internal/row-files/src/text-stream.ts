@@ -9,9 +9,12 @@ const GZIP_SIGNATURE = Buffer.from('1f8b', 'hex');
 /** Ends the text of a log that is known to be incomplete. No text contains this character, so its row is damaged. */
 export const CUT_MARK = '\0';
 
-/** On Windows, writing CRLF to a file in text mode produces CR CR LF, which is still one line break. */
-const normalise = (text: string): string =>
-  (text.includes('\r') ? text.replace(/\r\r?\n|\r/g, '\n') : text).replaceAll('\uFEFF', '');
+function normalise(text: string): string {
+  // Replacing a fixed string is several times faster, and few files need more.
+  const usual = text.includes('\r') ? text.replace(/\r\n/g, '\n') : text;
+  // On Windows, writing CRLF to a file in text mode produces CR CR LF, which is still one line break.
+  return (usual.includes('\r') ? text.replace(/\r\r?\n|\r/g, '\n') : usual).replaceAll('\uFEFF', '');
+}
 
 export interface TextOptions {
   /** Receives the number of bytes that have been decompressed so far, and throws if they are too many. */

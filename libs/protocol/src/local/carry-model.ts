@@ -31,6 +31,11 @@ export interface ModelledOutcome {
 
 const EVERY_ROUTER = { retained: new Map([['all', { has: () => true }]]), quorum: 1 };
 
+/** The engine optimises this loop much sooner in a function of its own. */
+function addMultiple(sums: Float64Array, vector: Float64Array, factor: number): void {
+  for (let i = 0; i < sums.length; i++) sums[i] += factor * vector[i];
+}
+
 export class RoundSeries {
   private round = 0;
   private schedule: SpanSchedule | undefined;
@@ -53,7 +58,7 @@ export class RoundSeries {
       const sent = carried ? vector.slice() : vector;
       const carrier = { router: 'all', getRetained: (round: number) => this.retained.get(round)?.[index] };
       carryTotals(config, sent, { totals: vector, isRounded: false }, carrier);
-      for (let i = 0; i < exact.length; i++) exact[i] += routers * sent[i];
+      addMultiple(exact, sent, routers);
     }
     const published = openSums(terms, addFleetNoise(terms, exact, this.random));
 

@@ -27,7 +27,7 @@ function findSource({ name: field }: FieldSpec) {
 }
 
 /** Converts a non-negative value to units: rounds it (halves up), clamps it to the bound, and subtracts the centre. */
-export const encodeValue = (field: FieldSpec, value: number): number =>
+export const encodeValue = (field: Pick<FieldSpec, 'scale' | 'bound_units' | 'centre_units'>, value: number): number =>
   Math.min(Math.round(value * field.scale), field.bound_units) - field.centre_units;
 
 /**
@@ -84,8 +84,9 @@ function createRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
     const omitsFailures = Boolean(field.successes_only);
     return {
       f,
-      field,
-      measure,
+      // The engine reads objects of one shape faster, and the fields differ in their optional properties.
+      field: { scale: field.scale, bound_units: field.bound_units, centre_units: field.centre_units },
+      measured: fields.find(({ name }) => name === measure),
       position,
       omitsFailures,
       histogram,
@@ -95,18 +96,18 @@ function createRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
     };
   });
   return (values, start, sum) => {
-    for (const { f, field, measure, position, omitsFailures, histogram, isDerived, isCount, countUnits } of steps) {
+    for (const { f, field, measured, position, omitsFailures, histogram, isDerived, isCount, countUnits } of steps) {
       const value = values[start + position];
       if (Number.isNaN(value) || (omitsFailures && values[start + SUCCESS_POSITION] === 0)) continue;
       if (histogram) addKnots(histogram, value, sum);
-      else if (isDerived) sum[f] += isClipped(fields, measure, value) ? field.scale : 0;
+      else if (isDerived) sum[f] += measured && isClipped(measured, value) ? field.scale : 0;
       else sum[f] += isCount ? countUnits : encodeValue(field, value);
     }
   };
 }
 
-const isClipped = (fields: readonly FieldSpec[], measure: string, value: number): boolean =>
-  fields.some(({ name, scale, bound_units: bound }) => name === measure && Math.round(value * scale) > bound);
+const isClipped = ({ scale, bound_units: bound }: FieldSpec, value: number): boolean =>
+  Math.round(value * scale) > bound;
 
 function encodeComparison(fields: readonly FieldSpec[], verdict: number | undefined, out: Float64Array): void {
   fields.map(toComparisonField).forEach((field, f) => {
