@@ -1,4 +1,6 @@
 /** Removes the minimum per pair from a running fleet of six, whose members then consent in different ways. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -100,6 +102,12 @@ describe('when all members but one have consented', () => {
     await held.close();
     expect(await held.waitForOutcome()).toMatchObject({ phase: 'published' });
     round = held.number;
+  });
+
+  it('withdraws the promise from the guarantees of those members', () => {
+    const hasPromise = (id: string): boolean =>
+      readFileSync(join(fleet.locateNode(id), 'privacy.txt'), 'utf8').includes('is decrypted only if about 3 routers');
+    expect(OTHERS.filter(hasPromise)).toEqual([]);
   });
 
   it('publishes a sum without the requests of that member', async () => {

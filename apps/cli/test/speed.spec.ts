@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { describeGuarantee, summariseGuarantee } from '@secagg/protocol/internal';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
-import { describeGuarantee, summariseGuarantee } from '../src/joining/privacy-consent';
+import { readGuaranteeSettings } from '../src/joining/privacy-consent';
 import { json, secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-speed-'));
@@ -36,7 +37,7 @@ describe('an existing fleet without speed', () => {
   const readPolicy = () => new FleetDirectory(join(root, 'existing')).policy();
   const readStatements = (): string[] =>
     [describeGuarantee, summariseGuarantee].map((describeTerms) =>
-      describeTerms({ policy: readPolicy() } as never, readPolicy().clusters[0], {}).join(' '),
+      describeTerms({ policy: readPolicy() } as never, readPolicy().clusters[0], readGuaranteeSettings({})).join(' '),
     );
 
   it('has version 1 of the layout', async () => {

@@ -404,7 +404,15 @@ export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger'
 export { getFlag, OPTION_TERMS } from './policy/all-terms';
 export { type PolicyChoices, type TermOptions } from './policy/choices';
 export { explainConflict } from './policy/conflicts';
-export { describeConsent, describePairs, listChanges, warnAboutChanges, warnAboutTerms } from './policy/describe-terms';
+export {
+  describeGuarantee,
+  describeOwnLimits,
+  formatGuarantee,
+  type GuaranteeSettings,
+  readSignalClauses,
+  summariseGuarantee,
+} from './policy/describe-guarantee';
+export { describePairs, listChanges, warnAboutChanges, warnAboutTerms } from './policy/describe-terms';
 export { type ChosenMinimums, type FleetFacts, type SignedCluster } from './policy/draft';
 export { type PlannedPolicy, planPolicy } from './policy/plan-policy';
 export { describeAdditions, listDeclined, listMissing, type NamedProtection } from './policy/protections';
@@ -438,5 +446,5 @@ export {
   strengthenTerms,
   type WeakerTerm,
 } from './policy/weaker-terms';
-export { describeBudgetSpan, formatRoundEpsilon, toStatedEpsilon } from './policy/wording';
+export { formatRoundEpsilon } from './policy/wording';
 export { type ExpectedRound } from './core/round/pair-minimum';

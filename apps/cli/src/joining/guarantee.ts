@@ -1,19 +1,22 @@
 /** Stores the privacy guarantee that a node's owner accepted, because a terminal shows only its summary. */
 import { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host';
 import {
+  describeGuarantee,
   describePeriods,
   describeReaders,
   findReliedTerms,
   type FleetView,
+  formatGuarantee,
   listWeakerTerms,
   reliedTermsSchema,
   strengthenTerms,
+  summariseGuarantee,
 } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { jsonText, replaceFile } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
-import { describeGuarantee, summariseGuarantee } from './privacy-consent';
+import { readGuaranteeSettings } from './privacy-consent';
 import { describeSignalTerms } from './signal-declarations';
 
 /** The guarantee and its conditions, as fields of the command's output. */
@@ -50,27 +53,13 @@ export function recordGuarantee({ directory, view, policy }: JoinPlan, settings:
     signals: describeSignalTerms(settings),
   };
   if (!policy) return conditions;
-  const privacy = describeGuarantee(view, policy, settings);
+  const own = readGuaranteeSettings(settings);
+  const privacy = describeGuarantee(view, policy, own);
   // A repeated command must not weaken the record, because a node that has no database yet relies on it.
   const accepted = readAcceptedTerms(directory, reliedTermsSchema).terms?.values ?? {};
   const terms = strengthenTerms(accepted, findReliedTerms(view, policy.cluster) ?? {});
   const record = createTermsRecord(terms, view.policy.version, Date.now());
   replaceFile(locateTermsRecord(directory), jsonText(record));
-  saveGuarantee(directory, view.policy.version, privacy, conditions);
-  return { privacy, privacySummary: summariseGuarantee(view, policy, settings), ...conditions };
-}
-
-/** @param conditions clauses by subject, each of which becomes a paragraph */
-function saveGuarantee(
-  directory: string,
-  policyVersion: number,
-  paragraphs: readonly string[],
-  conditions: Readonly<Record<string, string | readonly string[] | undefined>>,
-): void {
-  // If the record is lost, `readAcceptedTerms` reads the version from this title.
-  const title = `The privacy guarantee under version ${policyVersion} of the fleet's policy, as secagg join recorded it.`;
-  const notes = Object.entries(conditions).flatMap(([subject, clauses = []]) =>
-    [clauses].flat().map((clause) => `About ${subject}: ${clause}.`),
-  );
-  replaceFile(locateGuarantee(directory), Buffer.from(`${[title, ...paragraphs, ...notes].join('\n\n')}\n`));
+  replaceFile(locateGuarantee(directory), Buffer.from(formatGuarantee(view, policy, own, conditions.signals)));
+  return { privacy, privacySummary: summariseGuarantee(view, policy, own), ...conditions };
 }

@@ -1,6 +1,7 @@
+import { describeOwnLimits } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { chooseRowLimit, describeOwnLimits, warnAboutOwnLimits } from './own-limits';
+import { chooseRowLimit, readOwnLimits, warnAboutOwnLimits } from './own-limits';
 
 function createPolicy(pairs: number, quotas = true): ClusterPolicy {
   const models = Array.from({ length: pairs }, (_, index) => `model-${index}`);
@@ -16,7 +17,7 @@ it('writes a limit only for a fleet without quotas', () => {
 
 describe('with the limit that an earlier join wrote', () => {
   it('states the share of each pair, and advises removing the limit', () => {
-    expect(describeOwnLimits(createPolicy(84), EARLIER)).toEqual([
+    expect(describeOwnLimits(createPolicy(84), readOwnLimits(EARLIER))).toEqual([
       expect.stringMatching(/up to 7440 .* at most 1190 /),
     ]);
     expect(warnAboutOwnLimits(createPolicy(84), EARLIER)).toEqual([

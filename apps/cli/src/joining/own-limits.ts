@@ -5,7 +5,7 @@ import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { type NodeChanges } from '../base/configuration-types';
 
-function readOwnLimits(settings: NodeSettings): OwnLimits {
+export function readOwnLimits(settings: NodeSettings): OwnLimits {
   const { maxRequestsPerRound, maxObservations } = readEffectiveSettings(settings);
   return { maxRequestsPerRound, maxObservations };
 }
@@ -15,22 +15,6 @@ export function chooseRowLimit(policy: ClusterPolicy | undefined, settings: Node
   const pairs = policy?.layout?.pairs;
   const needsLimit = pairs !== undefined && pairs.quota === undefined && settings?.maxRequestsPerRound === undefined;
   return needsLimit ? { maxRequestsPerRound: ROWS_PER_NODE } : {};
-}
-
-/** States what a node with these settings counts and stores in a fleet with signed pairs. */
-export function describeOwnLimits({ layout }: ClusterPolicy, settings: NodeSettings): string[] {
-  const own = readOwnLimits(settings);
-  const limits = findPairQuota(layout?.pairs, own);
-  if (limits)
-    return [
-      `For each pair, this node stores a random sample of up to ${limits.places} reported requests, and counts at ` +
-        `most ${limits.requests} of them in a round. Further requests await deletion, and never count.`,
-    ];
-  return own.maxRequestsPerRound === undefined
-    ? []
-    : [
-        `This node also counts at most ${own.maxRequestsPerRound} observations in a round, across all pairs (maxRequestsPerRound).`,
-      ];
 }
 
 /** With quotas, names each setting that lowers the fleet's limits, such as the one that `join` writes without quotas. */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { describeGuarantee, LocalFleet } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
-import { chooseScoreTarget, describeGuarantee, recordConsent } from './privacy-consent';
+import { chooseScoreTarget, readGuaranteeSettings, recordConsent } from './privacy-consent';
 
 function record(roundRho: number, budgetRho: number, days: number, settings: NodeSettings = {}) {
   const cluster = {
@@ -35,7 +35,7 @@ it('states speed in the words that earlier releases search for', () => {
   const { view } = new LocalFleet({ routers: 1, committee, random: randomBytes, nowMs: Date.UTC(2026, 0) });
   const pairs = { models: ['m'], maxRequests: 2500 };
   const layout = createSignedLayout({ measures: ['success', 'latency', 'speed'], pairs });
-  expect(describeGuarantee(view, { ...view.policy.clusters[0], layout }, {})).toContain(
+  expect(describeGuarantee(view, { ...view.policy.clusters[0], layout }, readGuaranteeSettings({}))).toContain(
     'The fleet measures speed, so the output tokens per second of your requests enter its sums.',
   );
 });

@@ -61,6 +61,8 @@ const followsOperator = ({ localFleet, coordinatorUrl }: Settings): boolean =>
   isLoopbackHost(new URL(parseServiceUrl(coordinatorUrl).origin).hostname);
 
 export class TermsConsent {
+  /** Called after {@link accept} has stored a consent. */
+  onAccepted: (() => void) | undefined;
   /** This is ahead of `saved` until {@link flush} succeeds. */
   private record: TermsRecord;
   private saved: TermsRecord | undefined;
@@ -150,6 +152,7 @@ export class TermsConsent {
       );
     this.save(next);
     this.log.info({ policy: version }, 'weaker terms accepted');
+    this.onAccepted?.();
     return unaccepted.weaker?.map(({ change }) => change) ?? [];
   }
 

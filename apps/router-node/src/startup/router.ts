@@ -2,8 +2,8 @@
 import { type Condition } from '@secagg/conditions';
 import { createNames, type Names } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
-import { RejectedScrapes } from '@secagg/host';
-import { authorityKeysOf } from '@secagg/protocol/internal';
+import { getErrorMessage, RejectedScrapes } from '@secagg/host';
+import { type FleetView, authorityKeysOf } from '@secagg/protocol/internal';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type IngestParts } from '../ingest/ingest-body';
 import { RejectedBatches } from '../ingest/rejected-batches';
@@ -19,6 +19,7 @@ import { ResultSchedule } from '../rounds/result-schedule';
 import { type RetainedRounds } from '../rounds/retained-rounds';
 import { RoundFeed } from '../rounds/round-feed';
 import { RoundMembers } from '../rounds/round-members';
+import { updateGuarantee } from '../rounds/guarantee-file';
 import { TermsConsent } from '../rounds/terms-consent';
 import { TrialService } from '../rounds/trial-service';
 import { BudgetForecast } from '../rounds/budget-forecast';
@@ -123,8 +124,22 @@ function trackTerms({ config, fleet, log, tasks }: Node, { store }: Stores): Ter
   const stored = store.journal.hasBegun ? store.journal.state.view : undefined;
   const terms = new TermsConsent(config, store.termsRecord, log, stored ?? fleet.view);
   const flush = () => terms.flush();
+  const describe = (view: FleetView | undefined): void => {
+    if (!view || terms.isNeeded) return;
+    try {
+      updateGuarantee(config, view);
+    } catch (error) {
+      // The file is only documentation, so the node must also work in a read-only directory.
+      log.warn(
+        `could not update privacy.txt to version ${view.policy.version} of the policy: ${getErrorMessage(error)}`,
+      );
+    }
+  };
+  describe(stored ?? fleet.view);
+  terms.onAccepted = () => describe(fleet.view);
   fleet.onAccepted.push((view) => {
     terms.observe(view);
+    describe(view);
     // The first attempt is synchronous, so that the record is durable before the next policy can arrive.
     void tasks.attempt(TASKS.acceptedTerms, flush).then(async (isSaved) => {
       if (!isSaved) await tasks.runUntilDone(TASKS.acceptedTerms, flush);
