@@ -122,7 +122,7 @@ const TRAFFIC = {
     beforeAll(async () => {
       await open();
       await getRegion('Connect your gateway').waitFor();
-      const [init, exports, yaml] = await page.locator('.connection .command code').allTextContents();
+      const [exports, init, yaml] = await page.locator('.connection .command code').allTextContents();
       const folder = fleet.at('litellm');
       mkdirSync(folder);
       process.chdir(folder);

@@ -63,7 +63,7 @@ async function startFleet(): Promise<void> {
 /** Follows the lines that `secagg join` printed. */
 async function connectSource(source: Source, lines: GatewayLines): Promise<Connection> {
   if (source !== 'litellm-hook') return { environment: runExports(lines.or_opentelemetry) };
-  const { path } = await json(...parseArguments(lines.litellm_shell[0]), fleet.root, '--json');
+  const { path } = await json(...parseArguments(lines.litellm_shell[1]), fleet.root, '--json');
   return {
     environment: runExports(lines.litellm_shell),
     hookFile: path as string,

@@ -51,6 +51,13 @@ describe('secagg litellm init', () => {
     });
   });
 
+  it("follows a member's variables in any directory", async () => {
+    const environment = jest.replaceProperty(process, 'env', { ...process.env, ROUTER_NODE_URL: 'http://node:8512' });
+    const { out } = await secagg('litellm', 'init', directory).finally(() => environment.restore());
+    expect(out).toContain('http://node:8512');
+    expect(out).not.toMatch(/8500|token\.key|secagg start|best/);
+  });
+
   it('succeeds if the hook is already up to date', async () => {
     writeFileSync(path, hook);
     expect(await json('litellm', 'init', directory, '--json')).toMatchObject({ path, written: false });

@@ -57,6 +57,25 @@ function listMemberSteps(node: SetUp): string[] {
   ];
 }
 
+/** Returns the address in `ROUTER_NODE_URL`, which a member's lines set, unless it belongs to the node that was found. */
+function findNamedAddress(node: SetUp | undefined): string | undefined {
+  const url = URL.parse(process.env['ROUTER_NODE_URL'] ?? '');
+  if (!url?.protocol.startsWith('http')) return undefined;
+  return node && url.port === String(node.port) ? undefined : url.origin;
+}
+
+const listNamedSteps = (address: string): string[] => [
+  `Then restart the proxy in this environment, in which ROUTER_NODE_URL names your node at ${address}.`,
+  'The hook then reports every call, and reroutes none.',
+];
+
+function listSteps(node: SetUp | undefined): { config: string; steps: string[] } {
+  const address = findNamedAddress(node);
+  if (address !== undefined) return { config: REPORTING_CONFIG, steps: listNamedSteps(address) };
+  if (node && !node.standalone) return { config: REPORTING_CONFIG, steps: listMemberSteps(node) };
+  return { config: ROUTING_CONFIG, steps: listRoutingSteps(node ?? predictNode()) };
+}
+
 /** The hook is useful even if no single node can be identified. */
 function findNode(target: Target): SetUp | undefined {
   try {
@@ -85,16 +104,14 @@ const initCommand = () =>
     .option('--force', 'replace an existing secagg_router.py that has different contents')
     .action((directory, { force }, _output, target) => {
       const { path, written } = installHook(directory ?? '.', force === true);
-      const node = findNode(target);
-      const isMember = node !== undefined && !node.standalone;
-      const config = isMember ? REPORTING_CONFIG : ROUTING_CONFIG;
+      const { config, steps } = listSteps(findNode(target));
       const text = [
         written ? `Wrote ${path}.` : `${path} is already up to date.`,
         "Merge these settings into the proxy's config.yaml:",
         '',
         config,
         '',
-        ...(isMember ? listMemberSteps(node) : listRoutingSteps(node ?? predictNode())),
+        ...steps,
       ];
       return new CommandResult({ path, written, config }, text.join('\n'));
     });

@@ -25,6 +25,7 @@ describe('a new node', () => {
   it("explains how to connect a gateway, without the token's value", async () => {
     const text = JSON.stringify((await readStatus()).connection);
     expect(text).toContain(`${node.url}/v1/traces`);
+    expect(text).toContain('/v1/observations');
     expect(text).toContain('SECAGG_TOKEN');
     expect(text).not.toContain(TOKEN);
   });

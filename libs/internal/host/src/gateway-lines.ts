@@ -56,7 +56,8 @@ export function buildGatewayLines(access: GatewayAccess, comment: string = ''): 
   const file = access.tokenFile;
   return {
     ...(notes.length > 0 && { notes }),
-    litellm_shell: [`secagg litellm init${comment}`, ...formatHookVariables(url, file)],
+    // The variables come first, because they identify the node to a command that runs in another directory.
+    litellm_shell: [...formatHookVariables(url, file), `secagg litellm init${comment}`],
     litellm_config_yaml: ['litellm_settings: { callbacks: [secagg_router.secagg_router] }'],
     or_opentelemetry: [
       ...formatSetWithToken(
