@@ -61,7 +61,7 @@ const listTraffic = (round: number, router: number): PairTraffic[] =>
   /** Opens a model's row, and returns the history that the page has received. */
   async function readHistory(service: Service, model: string): Promise<PairHistory> {
     const { page, complaints } = await fleet.openDashboard(context, service, `?models="${model}"`);
-    const response = page.waitForResponse('**/signal/history?*');
+    const response = page.waitForResponse((reply) => reply.url().includes(`/signal/history?pair=${model}%3A`));
     await page.getByRole('button', { name: model }).click();
     const history = (await (await response).json()) as PairHistory;
     await expectText(page, 'The history reaches back to');
@@ -170,7 +170,7 @@ const listTraffic = (round: number, router: number): PairTraffic[] =>
         }
       });
 
-      it('gives the level and the limit of every unchanged measure', () => {
+      it('gives the level of every unchanged measure', () => {
         const latencies = ['Median latency', 'p95', 'Tokens/s'];
         const changed: Record<string, string[]> = {
           cheaper: ['USD/1M tokens'],
@@ -184,8 +184,7 @@ const listTraffic = (round: number, router: number): PairTraffic[] =>
         );
         expect(others.length).toBeGreaterThan(90);
         // The noise is really random, so the report can raise a false alarm, and one row can claim a change.
-        const steady =
-          /^About [\d.]+[%*]?, with no clear change\. A change .*about [\d.]+.* would show|^About \S+ until|^At least|^An (earlier )?alarm/;
+        const steady = /^About [\d.]+[%*]?, with no clear change\.|^About \S+ until|^At least|^An (earlier )?alarm/;
         const claims = others.filter(({ caption }) => !steady.test(caption));
         expect(claims.filter(({ model }) => model !== claims[0].model)).toEqual([]);
       });

@@ -85,7 +85,7 @@ it('publishes the shared models, and names the lone one', async () => {
   expect(Object.keys(result.signal.reward_signals)).toEqual(['priced:general', 'shared:general']);
   expect(result.withheld).toContainEqual({ key: 'lone:general', reason: 'few_routers' });
   expect((await onTerminal('round', 'result')).out.replace(/\s+/g, ' ')).toMatch(
-    /too few routers had enough requests: lone.* about 3 routers have \d+ requests each/,
+    /too few routers had enough requests: lone.* about 3 routers with \d+ requests each/,
   );
 });
 

@@ -126,6 +126,7 @@ it.each([
 ])('skips and lists a round with %s', (_, other, reason) => {
   const { pooled } = serve([createRound(9), other, createRound(7)]);
   expect(pooled).toMatchObject({ rounds: [9, 7], skipped: [{ round: 8, reason }] });
+  expect(pooled?.skipped[0].timestamp !== undefined).toBe(reason === 'different_settings');
 });
 
 describe.each([true, false])('after quotas have been switched to %s', (quotas) => {

@@ -40,7 +40,11 @@ const listRounds = (recent: readonly StoredRound[], used: number[]): NonNullable
   rounds: used,
   skipped: recent
     .filter(({ round }) => !used.includes(round))
-    .map((entry) => ({ round: entry.round, reason: hasSums(entry) ? 'different_settings' : 'no_sums' })),
+    .map((entry) => ({
+      round: entry.round,
+      reason: hasSums(entry) ? 'different_settings' : 'no_sums',
+      ...(hasSums(entry) && { timestamp: new Date(entry.timeMs).toISOString() }),
+    })),
 });
 
 /** Returns the number of included rounds for each pair that has some of them, but stayed encrypted in others. */

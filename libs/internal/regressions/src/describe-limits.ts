@@ -86,6 +86,16 @@ export function describeDetection(report: RegressionReport): string {
     .join(' ');
 }
 
+/** Lists the measures for which {@link describeModelLimits} states a limit. */
+export function listLimitedMeasures({ baseline, models, regressions }: RegressionReport, name: string): Measure[] {
+  const model = models.find((entry) => entry.model === name);
+  if (!model || !baseline.complete) return [];
+  const isOpen = (measure: Measure): boolean =>
+    regressions.some((open) => open.model === name && open.measure === measure);
+  const limited = SIGNAL_MEASURES.filter((measure) => !isOpen(measure) && readLimit(model, measure) !== undefined);
+  return (readLimit(model, 'comparison') ?? 100) < 100 ? [...limited, 'comparison'] : limited;
+}
+
 /** States the limits of one model, which can be far above the typical ones. Returns undefined if the report has none. */
 export function describeModelLimits(
   { baseline, models, regressions }: RegressionReport,

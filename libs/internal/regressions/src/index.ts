@@ -1,6 +1,12 @@
 /** Detects models that became worse, from published rounds alone (docs/features/regressions-study.md). */
 export { describeCollapses, describeMemberChange, describeRegression } from './describe';
-export { describeDetection, describeModelLimits, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from './describe-limits';
+export {
+  describeDetection,
+  describeModelLimits,
+  listLimitedMeasures,
+  MAX_SMALL_FLEET,
+  SMALL_FLEET_ADVICE,
+} from './describe-limits';
 export {
   addMemberChanges,
   buildMemberHistory,

@@ -52,9 +52,9 @@ it('names the closed models in one line', () => {
   expect(describeClosedPairs({ ...first, withheld: [] })).toBeUndefined();
 });
 
-it('states how many routers and requests a pair needs', () => {
+it('states how many routers and requests a pair needed', () => {
   expect(describeClosedPairs(addBounds(first, { fields, pair_minimum: pairs.minimum }))).toContain(
-    'a pair is decrypted only if about 3 routers have 400 requests each',
+    'a pair needed about 3 routers with 400 requests each',
   );
 });
 

@@ -200,6 +200,10 @@ const MAX_CLOSED_NAMES = 10;
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
 
+/** The policy may have dropped the minimum after the round, so this promises nothing about later rounds. */
+export const describePastMinimum = ({ routers, requests }: PairMinimum): string =>
+  `a pair needed about ${routers} routers with ${requests} requests each, or more routers with as many in total`;
+
 /** Returns undefined if the policy has no minimum per measure, or no optional measure. */
 export function describeMeasureMinimum({ measures = {} }: PairMinimum): string | undefined {
   const caps = Object.entries(measures).map(([name, cap]) => `${cap} for ${name}`);
@@ -269,6 +273,6 @@ export function describeClosedPairs(result: ClosedPairs): string | undefined {
     ...(partial.length > 0 ? [`Only some rounds decrypted ${limitNames(partial).join(', ')}.`] : []),
   ];
   if (sentences.length === 0) return undefined;
-  if (result.pair_minimum) sentences.push(`In each round, ${describePairMinimum(result.pair_minimum)}.`);
+  if (result.pair_minimum) sentences.push(`At that time, ${describePastMinimum(result.pair_minimum)}.`);
   return sentences.join(' ');
 }

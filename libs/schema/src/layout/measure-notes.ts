@@ -2,7 +2,7 @@
 import { BOUNDED_MEASURES, PRESENCE_MEASURES } from '../signal/measures';
 import { type DecodedSums } from './decode';
 
-const MAX_NAMED_PAIRS = 3;
+const MAX_NAMED_PAIRS = 10;
 
 interface NotedResult extends Pick<DecodedSums, 'withheld' | 'details'> {
   readonly pooled?: {
@@ -11,9 +11,10 @@ interface NotedResult extends Pick<DecodedSums, 'withheld' | 'details'> {
 }
 
 const namePairs = (keys: readonly string[]): string =>
-  keys.length > MAX_NAMED_PAIRS ? `${keys.length} pairs` : keys.join(', ');
+  keys.slice(0, MAX_NAMED_PAIRS).join(', ') +
+  (keys.length > MAX_NAMED_PAIRS ? ` and ${keys.length - MAX_NAMED_PAIRS} more` : '');
 
-/** Returns a phrase such as "the quality of a:chat; the cost of 5 pairs", which is empty if no measure has any pair. */
+/** Returns a phrase such as "the quality of a:chat; the cost of a:chat, b:chat", which is empty if no measure has any pair. */
 const nameMeasures = (listKeys: (measure: (typeof PRESENCE_MEASURES)[number]) => readonly string[]): string =>
   PRESENCE_MEASURES.map((measure) => [measure.policyName, listKeys(measure)] as const)
     .flatMap(([name, keys]) => (keys.length > 0 ? `the ${name} of ${namePairs(keys)}` : []))

@@ -1,6 +1,6 @@
 /** The conditions that a node finds by comparing its contribution with a published sum. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { describePairMinimum, type PairMinimum } from '@secagg/schema/internal';
+import { describePastMinimum, type PairMinimum } from '@secagg/schema/internal';
 import { formatList } from '../../conditions/format-list';
 
 interface Differences {
@@ -70,7 +70,7 @@ export const requestsEncrypted = defineCondition<Encrypted>({
     (carried > 0
       ? `, and the node carries ${carried === lost ? 'them' : carried.toLocaleString('en-US')} to a later round`
       : '') +
-    (minimum ? `; ${describePairMinimum(minimum)}` : ''),
+    (minimum ? `; in that round, ${describePastMinimum(minimum)}` : ''),
   remedies: ({ hasOwnTable, lost, carried, isFleetCarrying }) => [
     ...(carried > 0 ? [WAIT_FOR_ATTEMPT] : []),
     ...(hasOwnTable ? [FIND_OWN_VALUES] : []),

@@ -2,7 +2,7 @@
 import { DAY_MS, type RegressionReport } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { COLUMNS, type ColumnName } from '../models/rows';
-import { type Alarm, type CaptionContext, findChanges, listAlarms, writeCaption } from './caption';
+import { type Alarm, type CaptionContext, describeChangeSince, findChanges, listAlarms, writeCaption } from './caption';
 import { type MeasureSeries } from './series';
 
 const toMs = (day: number): number => new Date(2031, 0, 1, 12).getTime() + (day - 1) * DAY_MS;
@@ -216,6 +216,13 @@ describe.each([
   });
 });
 
+it.each([
+  [9, 'fell to 2.0'],
+  [10, undefined],
+])('marks a halved price in a period from day %i as %s', (day, label) =>
+  expect(describeChangeSince(createSeries('cost_efficiency', repeat([4, 9], [2, 3])), toMs(day))?.label).toBe(label),
+);
+
 describe('with alarms', () => {
   const noisy = createSeries('quality_score', repeat([0.8, 30]), 0.1);
   const fallen = createSeries('quality_score', repeat([0.85, 15], [0.74, 15]));
@@ -233,6 +240,19 @@ describe('with alarms', () => {
     expect(write(fallen, { alarms: [createAlarm(15)] })).toBe(
       'An alarm reports that it fell from 0.85 to 0.75 around 15 Jan.',
     ));
+
+  it('does not let a nearby rise hide an alarm', () => {
+    const risen = createSeries('quality_score', repeat([0.7, 12], [0.85, 18]));
+    expect(write(risen, { alarms: [createAlarm(15)] })).toBe(
+      'Rose from 0.70 to 0.85 around 13 Jan. An alarm reports that it fell from 0.85 to 0.75 around 15 Jan.',
+    );
+  });
+
+  it("states no limit besides the alarm's", () => {
+    const steady = createSeries('success_rate', repeat([0.99, 30]));
+    expect(write(steady, { limitedMeasures: ['success'] })).toBe('About 99.0%, with no clear change.');
+    expect(write(steady, { limitedMeasures: ['quality'] })).toContain('would show');
+  });
 
   it('states no recovery while the alarm is open', () =>
     expect(

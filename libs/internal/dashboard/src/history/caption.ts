@@ -9,7 +9,7 @@ import {
   roundLowerBound,
 } from '@secagg/schema/internal';
 import { formatDate } from '../parts/format';
-import { COLUMNS, type ColumnName } from '../models/rows';
+import { type Cell, COLUMNS, type ColumnName } from '../models/rows';
 import { findLevels, type Level, type Levels, type Scale, type Unconfirmed } from './levels';
 import { describeStep, listSamples, type MeasureSeries } from './series';
 
@@ -24,6 +24,8 @@ export interface CaptionContext {
   readonly members: MemberHistory | undefined;
   /** Whether the row is one of several tasks. */
   readonly isGrouped: boolean;
+  /** The measures for which the row states the limit of an alarm. A caption repeats alarms, so it adds no second limit. */
+  readonly limitedMeasures?: readonly string[] | undefined;
 }
 
 interface Change {
@@ -129,9 +131,15 @@ function describeEndedLevel(series: MeasureSeries, level: Level): string | undef
   return `About ${formatValue(series, level.value)} until ${formatDay(level.last.toMs)}, with no clear change. ${reason}`;
 }
 
-function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: number | undefined): string {
+function describeSteadyLevel(
+  series: MeasureSeries,
+  level: Level,
+  detectable: number | undefined,
+  { limitedMeasures = [] }: CaptionContext,
+): string {
   const value = `About ${formatValue(series, level.value)}`;
   if (detectable === undefined) return `${value}. The history is too short to find a change.`;
+  if (limitedMeasures.includes(COLUMNS[series.column].measure ?? '')) return `${value}, with no clear change.`;
   const round = (amount: number): number => Number(amount.toPrecision(2));
   let size = `of about ${round(100 * Math.expm1(detectable))}%`;
   if (SCALES[series.column]) {
@@ -224,6 +232,22 @@ function describeRanges(series: MeasureSeries, context: CaptionContext): string 
   ].join(' ');
 }
 
+const listBounds = ({ points }: MeasureSeries): number[] =>
+  points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));
+
+/** Describes the latest confirmed change, if a period that starts at `fromMs` includes rounds from before it. */
+export function describeChangeSince(series: MeasureSeries, fromMs: number): Cell['change'] {
+  const { length: samples } = listSamples(series);
+  if (series.column === 'total_samples' || samples === 0 || listBounds(series).length > samples) return undefined;
+  const change = listChanges(findChanges(series).levels).at(-1);
+  if (!change || change.before.last.toMs < fromMs) return undefined;
+  const { before, after } = change;
+  return {
+    label: `${after.value < before.value ? 'fell' : 'rose'} to ${formatValue(series, after.value)}`,
+    note: `${describeChange(series, change)} The value in the table combines rounds from before and after that change.`,
+  };
+}
+
 /** Returns the conclusion of a chart. The number of requests has none, because it does not describe the model. */
 export function writeCaption(series: MeasureSeries, context: CaptionContext): string {
   if (series.column === 'total_samples') {
@@ -232,7 +256,7 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
   }
   const ranges = describeRanges(series, context);
   if (ranges) return ranges;
-  const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));
+  const bounds = listBounds(series);
   const isMostlyBounds = bounds.length > listSamples(series).length;
   const { levels, detectable, unconfirmed }: Levels = isMostlyBounds
     ? { levels: [], detectable: undefined }
@@ -249,7 +273,7 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
     const latest = roundLowerBound(series.factor * bounds[bounds.length - 1]);
     sentences.push(`At least ${latest}. Most values are only lower bounds, so this chart cannot show a change.`);
   } else if (difference) sentences.push(difference);
-  else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable));
+  else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable, context));
   return [
     changes.length > MAX_CHANGES &&
       `Began at ${formatValue(series, levels[0].value)}, and changed ${changes.length} times.`,

@@ -3,6 +3,8 @@ import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
 import { type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, encodeObservation, type Regression } from '@secagg/schema/internal';
+import { listDifferingPairs } from './changed-values';
+import { explainDashes, listDashReasons } from './dashes';
 import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';
 import { type ColumnName } from './rows';
 import { describeGaps, explainColumn, explainValues } from './table-notes';
@@ -179,4 +181,28 @@ describe('when a model has withheld tasks', () => {
     expect(listMissing({ 'b:general': 9 }, { pair_minimum: pairs.minimum })).toEqual(['code', 'general']));
 
   it('omits it if the fleet decrypts every pair', () => expect(listMissing({ 'a:general': 1 })).toEqual(['code']));
+});
+
+it('gives each dash its own reason', () => {
+  const sources = simulate(1, () => ({ 'a:chat': 9000 }));
+  const withheld = [
+    { key: 'b:chat', reason: 'few_routers' },
+    { key: 'a:chat', measure: 'quality_score', reason: 'few_suppliers' },
+    { key: 'a:chat', measure: 'cost_efficiency', reason: 'noise' },
+  ] satisfies PublishedSignal['withheld'];
+  const columns = ['success_rate', 'quality_score', 'cost_efficiency'] as const;
+  const { cells } = explainDashes(listFleetRows(sources)[0], columns, { ...sources.result, withheld });
+  expect(columns.map((column) => cells[column]?.gap?.label)).toEqual([undefined, 'encrypted', 'too noisy']);
+  expect(listDashReasons(cells)).toEqual([
+    expect.stringMatching(/Quality.*fewer than two routers/),
+    expect.stringMatching(/USD.*noise/),
+  ]);
+});
+
+it('requests only the histories of pairs whose last day differs', () => {
+  const sources = simulate(2, () => ({ 'a:chat': 9000, 'b:chat': 9000 }));
+  const recent = structuredClone(sources.result);
+  recent.signal.reward_signals['b:chat'].success_rate = 0.5;
+  Object.assign(recent.details['b:chat'].unclamped, { success_rate: 0.5 });
+  expect(listDifferingPairs(listFleetRows(sources), recent)).toEqual(['b:chat']);
 });

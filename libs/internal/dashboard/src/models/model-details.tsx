@@ -1,6 +1,6 @@
 /** Shows a model–task pair's history and latency distribution, and a node's comparison for the model. */
 import { type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
-import { describeModelLimits } from '@secagg/regressions';
+import { describeModelLimits, listLimitedMeasures } from '@secagg/regressions';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -9,13 +9,14 @@ import { listAlarms } from '../history/caption';
 import { describeMarks, describeReach, findTimeRange } from '../history/charts';
 import { HistoryFigure } from '../history/history-figure';
 import { listSeries, type MeasureSeries } from '../history/series';
+import { listDashReasons } from './dashes';
 import { Distribution, findRange } from './distribution';
 import { type FleetRow, listMissingTasks } from './fleet-rows';
 import { type OwnValuesView } from './own-values';
 import { getRowKey } from './task-groups';
 
 export interface DetailsProps {
-  readonly row: Pick<FleetRow, 'name' | 'task' | 'series'>;
+  readonly row: Pick<FleetRow, 'name' | 'task' | 'series'> & Partial<Pick<FleetRow, 'cells'>>;
   /** Whether the table has headings for its tasks. */
   readonly isGrouped: boolean;
   /** The service's signal route, or undefined if it has no result yet. */
@@ -42,7 +43,12 @@ export function ModelDetails({
   const charts = useMemo(() => listSeries(history.data, row.series), [history.data, row.series]);
   const members = history.data?.members;
   const context = useMemo(
-    () => ({ alarms: report && listAlarms(report, row.name, row.task), members, isGrouped }),
+    () => ({
+      alarms: report && listAlarms(report, row.name, row.task),
+      members,
+      isGrouped,
+      limitedMeasures: report && listLimitedMeasures(report, row.name),
+    }),
     [report, row.name, row.task, members, isGrouped],
   );
   const marks = members && charts.length > 0 && describeMarks(members);
@@ -61,6 +67,11 @@ export function ModelDetails({
     ) : null;
   return (
     <div class="model-details">
+      {listDashReasons(row.cells ?? {}).map((reason) => (
+        <p key={reason} class="note">
+          {reason}
+        </p>
+      ))}
       <div class="model-charts">
         {charts.map((series) => (
           <HistoryFigure key={series.column} series={series} context={context} range={findTimeRange(charts)} />

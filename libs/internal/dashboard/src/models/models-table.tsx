@@ -10,6 +10,8 @@ import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { changeView, useView } from '../view/current-view';
+import { useMarkedChanges } from './changed-values';
+import { explainDashes } from './dashes';
 import { type FleetRow, listFleetRows } from './fleet-rows';
 import { LinkedModel } from './linked-model';
 import { ModelDetails } from './model-details';
@@ -82,7 +84,12 @@ export function ModelsTable({ report, signalPath, round, onRows, ...findings }: 
   const isLoaded = result !== undefined || signalPath === undefined;
   // The page renders every second, to update its clocks.
   const rows = useMemo(() => (isLoaded ? listFleetRows({ report, result, own }) : []), [isLoaded, report, result, own]);
-  const { matching, summary } = useMemo(() => filterRows(rows, { models, task }), [rows, models, task]);
+  const marked = useMarkedChanges(rows, result, signalPath, version);
+  const explained = useMemo(() => {
+    const columns = listColumns(marked);
+    return marked.map((row) => explainDashes(row, columns, result));
+  }, [marked, result]);
+  const { matching, summary } = useMemo(() => filterRows(explained, { models, task }), [explained, models, task]);
   useScrollToLinkedRow(rows.length > 0);
   const isSettled = isLoaded ? ownPath === undefined || Boolean(own ?? ownProblem) : shown.problem !== undefined;
   useEffect(() => {
@@ -243,7 +250,8 @@ function Rows({
 }
 
 /** A row for all tasks has no own success, but includes every task that the gateway used. */
-const isUsedByGateway = ({ task, cells }: FleetRow): boolean => task === undefined || cells.own_success !== undefined;
+const isUsedByGateway = ({ task, cells }: FleetRow): boolean =>
+  task === undefined || cells.own_success?.sortValue !== undefined;
 
 interface LabelsProps {
   readonly row: FleetRow;

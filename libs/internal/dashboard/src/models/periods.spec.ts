@@ -13,3 +13,12 @@ it.each([
     count,
   );
 });
+
+it('counts the rounds of the week that precede a change of the settings', () => {
+  const skipped = [19, 18, 2].map((round) => ({
+    round,
+    reason: 'different_settings',
+    timestamp: new Date(Date.UTC(2031, 0, round)).toISOString(),
+  }));
+  expect(countRounds({ rounds: [20], timestamps: ['2031-01-20T00:00:00Z'], skipped }, 'week')).toBe(3);
+});

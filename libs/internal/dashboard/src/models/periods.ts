@@ -9,7 +9,11 @@ export type Period = keyof typeof PERIOD_LABELS;
 export function countRounds(pooled: PublishedSignal['pooled'], period: Period): number {
   if (period === 'round' || !pooled?.timestamps) return 1;
   const times = pooled.timestamps.map(Date.parse);
-  const included = pooled.rounds.filter((_, i) => isWithinDays(period === 'day' ? 1 : 7, times[i], times[0]));
+  const isInPeriod = (timeMs: number): boolean => isWithinDays(period === 'day' ? 1 : 7, timeMs, times[0]);
+  const included = pooled.rounds.filter((_, i) => isInPeriod(times[i]));
   const first = Math.min(...included);
-  return included.length + pooled.skipped.filter(({ round }) => round > first).length;
+  const skipped = pooled.skipped.filter(
+    ({ round, timestamp }) => round > first || (timestamp !== undefined && isInPeriod(Date.parse(timestamp))),
+  );
+  return included.length + skipped.length;
 }

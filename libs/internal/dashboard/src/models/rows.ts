@@ -85,6 +85,16 @@ export interface Cell {
   readonly mark?: string;
   /** Replaces the mark of a value that may lead, but is behind an unmarked one. */
   readonly note?: string;
+  /** Why the cell shows a dash. */
+  readonly gap?: Remark;
+  /** A confirmed change within the rounds that the value combines. */
+  readonly change?: Remark | undefined;
+}
+
+/** A few words below a value, and the explanation that they open. */
+export interface Remark {
+  readonly label: string;
+  readonly note: string;
 }
 
 export interface Row {

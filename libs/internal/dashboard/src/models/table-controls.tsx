@@ -75,6 +75,10 @@ function describeRounds(pooled: PublishedSignal['pooled']): string {
   if (!pooled?.timestamps) return '';
   const { rounds, timestamps, skipped } = pooled;
   const dates = new Set([timestamps[timestamps.length - 1], timestamps[0]].map((time) => formatDate(time, 'short')));
-  const omitted = skipped.length > 0 ? `, without ${skipped.length} that cannot be combined` : '';
-  return `${formatRounds(rounds.length)}, ${[...dates].join(' to ')}${omitted}`;
+  const days = [...dates].join(' to ');
+  if (skipped.length === 0) return `${formatRounds(rounds.length)}, ${days}`;
+  const cause = skipped.every(({ reason }) => reason === 'different_settings')
+    ? "the fleet's settings changed"
+    : 'the others cannot be combined';
+  return `Only ${rounds.length} of ${formatRounds(rounds.length + skipped.length)}, ${days}, because ${cause}`;
 }

@@ -92,7 +92,7 @@ export function explainColumn(
 /** Explains what all columns have in common. */
 export function explainValues(result: PublishedSignal | undefined): string {
   return [
-    'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
+    'Margins and ranges are 95% intervals.',
     WEIGHT_NOTE,
     result?.pooled?.pairs &&
       'A column has marks only if some model of the task is clearly behind, and the leading value has enough data.',

@@ -9,6 +9,7 @@ import { DATES_NOTE, MARK_NOTE, UNCERTAIN_NOTE } from './table-notes';
 export function renderCell(cell: Cell | undefined): ComponentChildren {
   if (!cell) return '–';
   const [value, interval] = cell.text.split(/(?= [±(])/);
+  const remark = cell.gap ?? cell.change;
   const content = (
     <>
       {/^[a-z]/.test(value) ? <span class="phrase">{value}</span> : value}
@@ -18,6 +19,12 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
         <small class="hint">
           {' '}
           <Explained note={DATES_NOTE}>{cell.dates}</Explained>
+        </small>
+      ) : null}
+      {remark ? (
+        <small class="hint">
+          {' '}
+          <Explained note={remark.note}>{remark.label}</Explained>
         </small>
       ) : null}
     </>
