@@ -63,7 +63,10 @@ describe('when the operator removes the minimum per pair', () => {
   it('shows the operator which members have not consented', async () => {
     for (const id of IDS) await fleet.node(id).client.putFleet(fleet.directory.documents());
     await waitForMissingConsent('a, c, d, e, f');
-    expect(await findProblem('consent_missing')).toMatchObject({ severity: 'broken' });
+    expect(await findProblem('consent_missing')).toMatchObject({
+      severity: 'broken',
+      detail: expect.stringContaining(CHANGE) as string,
+    });
   });
 
   it("names the change and the command in a node's status", async () => {

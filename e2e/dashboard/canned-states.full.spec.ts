@@ -12,7 +12,7 @@ import {
   openWindow,
 } from './support/browser';
 import { expectText, readRoundFacts, toggleDetails } from './support/page-actions';
-import { simulateUnevenFleet } from './support/reports';
+import { simulateHalvedPrice, simulateUnevenFleet } from './support/reports';
 import { halvedPriceHistory, roundOfEarlierRelease, stubResponses, troubledCoordinator } from './support/responses';
 import { ROUTERS, setUpDashboards } from './support/setup';
 
@@ -72,6 +72,18 @@ const chromium = findChromium();
     const { page } = await open(responses, '?round=12');
     expect(await readRoundFacts(page)).toMatchObject({ Outcome: 'Published', Verified: 'not recorded' });
     expect(await findPageProblems(page, 'round-not-recorded', NARROW_PHONE)).toEqual([]);
+    await page.close();
+  });
+
+  it('marks a halved price, and explains a dash', async () => {
+    const { page } = await open({
+      ...troubledCoordinator,
+      ...(await simulateHalvedPrice(troubledCoordinator['/signal'])),
+    });
+    await page.getByRole('row', { name: /^cheaper.*fell to (1\.9|2\.[01])/ }).waitFor();
+    await page.getByRole('button', { name: 'unscored', exact: true }).click();
+    await expectText(page, 'No value for Quality.');
+    expect(await findPageProblems(page, 'halved-price', NARROW_PHONE)).toEqual([]);
     await page.close();
   });
 

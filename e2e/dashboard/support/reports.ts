@@ -113,6 +113,31 @@ export function simulateThirtyModels(stored: PublishedSignal): Record<string, un
   };
 }
 
+/** Simulates a week in which `cheaper` halves its price for the last ten rounds, and `unscored` has no scores. */
+export async function simulateHalvedPrice(stored: PublishedSignal): Promise<Record<string, unknown>> {
+  const models = ['cheaper', 'unscored', 'steady'];
+  const rounds = createRoundSimulator('page', { input: 'requests', models })(28, (_, task, round, m) => ({
+    requests: task === 0 ? 2000 : 0,
+    success: 0.97,
+    quality: 0.8,
+    latency: 2,
+    cost: m === 0 && round > 18 ? 2e-6 : 4e-6,
+    scored: m === 1 ? 0 : 0.3,
+    priced: 1,
+  }));
+  const responses: Record<string, unknown> = {
+    '/regressions': buildRegressionReport(rounds.map((round) => summariseRound(round))),
+  };
+  for (const count of [4, 100]) responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
+  for (const pair of rounds[0].layout.keys)
+    responses[`/signal/history?${new URLSearchParams({ pair }).toString()}`] = await buildPairHistory(
+      pair,
+      rounds,
+      new AbortController().signal,
+    );
+  return responses;
+}
+
 /** Forty gateways watch three models for 28 days, after which `atlas-pro` loses 10 points. */
 export function simulateRegression() {
   const [models, rates] = [Object.keys(ACCURACY), Object.values(ACCURACY)];

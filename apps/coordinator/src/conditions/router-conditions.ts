@@ -227,7 +227,14 @@ export const routersDecline = defineCondition({
 /** The operator must contact each of these members, so the list is longer than others. */
 const MAX_NAMES_WITHOUT_CONSENT = 100;
 
+export interface WeakenedPolicy {
+  readonly version: number;
+  /** A clause for each weaker term. Empty if the coordinator no longer has the earlier policy. */
+  readonly changes: readonly string[];
+}
+
 interface MissingConsent {
+  readonly policy: WeakenedPolicy;
   readonly count: number;
   /** Empty if the reader may not see the routers. */
   readonly names: readonly string[];
@@ -240,12 +247,17 @@ export const consentMissing = defineCondition<MissingConsent>({
   title: 'Members have not consented',
   summary: 'Nodes decline every round, because their owners have not [accepted weaker terms](fleet.md#weaken-a-term).',
   severity: ({ blocksRounds }) => (blocksRounds ? 'broken' : 'due'),
-  detail: ({ count, names }) =>
+  detail: ({ count, names, policy: { changes } }) =>
+    changes.map((change) => `${change}; `).join('') +
     `${count === 1 ? '1 member has' : `${count} members have`} not consented to the policy's weaker terms, so ` +
     `${count === 1 ? 'its node declines' : 'their nodes decline'} every round` +
     (names.length > 0 ? `: ${formatNames(names, MAX_NAMES_WITHOUT_CONSENT)}` : ''),
-  remedies: () => [
-    { actor: 'node_owner', text: "read the change in the node's status, which has the command that accepts it" },
+  remedies: ({ policy }) => [
+    {
+      actor: 'node_owner',
+      text: "read the terms in the node's status, and accept them with this command on the node's machine",
+      command: ['privacy', 'accept', String(policy.version)],
+    },
     { actor: 'authority', text: 'or restore the earlier terms' },
   ],
 });

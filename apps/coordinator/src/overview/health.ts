@@ -40,6 +40,7 @@ import { type RoundTriggers } from '../schedule/start-rounds';
 import { assessNextRound, type RoundFacts, type RouterState } from './round-outlook';
 import { type Contacts, listNodes } from '../fleet/contacts';
 import { checkFleet } from './fleet-actions';
+import { describeWeakenedPolicy } from './weakened-policy';
 import { eligibleRouters } from '../fleet/routers';
 
 interface HealthQuery {
@@ -145,7 +146,7 @@ function assessCluster(
   const unstored = sources.unstored.findOverdue(cluster);
   if (unstored) conditions.unshift(outcomeNotStored(unstored));
   const expectsMoreRounds = planned && !needsConversion && next && next.finishedAfter === undefined;
-  let attendance: Omit<RoundFacts, 'obstacles'> = { needed: facts.needed, routers: undefined };
+  let attendance: Pick<RoundFacts, 'needed' | 'routers'> = { needed: facts.needed, routers: undefined };
   if (expectsMoreRounds) {
     const routers = describeRouters(state, sources, planned, facts, query.nowMs);
     const needed = Math.max(facts.needed, planned.trigger.kind === 'waiting' ? planned.trigger.routers : 0);
@@ -159,7 +160,14 @@ function assessCluster(
       ...checkAdvancingMarks(state, planned.plan, sources.routerActivity, query.withParties, query.nowMs),
     );
   }
-  const outlook = assessNextRound({ ...attendance, obstacles: [...fleetConditions, ...conditions] }, query.withParties);
+  const outlook = assessNextRound(
+    {
+      ...attendance,
+      policy: describeWeakenedPolicy(state.view, policy.cluster),
+      obstacles: [...fleetConditions, ...conditions],
+    },
+    query.withParties,
+  );
   // Report an overdue result only if its cause is unknown, because a cause has a better remedy than its symptom.
   const overdue =
     expectsMoreRounds && outlook.canSucceed ? checkOverdue(state, planned, next, canStart, query.nowMs) : [];

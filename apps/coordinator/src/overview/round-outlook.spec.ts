@@ -3,6 +3,7 @@ import { assessNextRound, type RouterState } from './round-outlook';
 
 type State = Omit<RouterState, 'router'>;
 
+const POLICY = { version: 7, changes: ['the threshold is 2 instead of 3'] };
 const READY: State = { presence: 'connected' };
 const STOPPED: State = { presence: 'missing' };
 const AWAITED: State = { presence: 'awaited' };
@@ -12,7 +13,7 @@ const EXHAUSTED: State = { ...READY, decline: 'budget' };
 /** Adds ready routers to the given ones, which are named a, b and so on. A round needs three. */
 function assess(admitted: number, states: readonly State[], withNames = true) {
   const routers = Array.from({ length: admitted }, (_, i) => ({ router: 'abcdef'[i], ...(states.at(i) ?? READY) }));
-  return assessNextRound({ needed: 3, routers, obstacles: [] }, withNames);
+  return assessNextRound({ policy: POLICY, needed: 3, routers, obstacles: [] }, withNames);
 }
 
 it.each<[string, number, State[], Record<string, string>]>([
@@ -53,5 +54,11 @@ it('hides the names from a reader who may not see the parties', () =>
 it('cannot succeed without a committee', () => {
   const routers = [{ router: 'a', ...READY }];
   const obstacles = [noEpoch({ missing: [], needed: 3 })];
-  expect(assessNextRound({ needed: 1, routers, obstacles }, true).canSucceed).toBe(false);
+  expect(assessNextRound({ policy: POLICY, needed: 1, routers, obstacles }, true).canSucceed).toBe(false);
+});
+
+it("names the weaker term and the members' command", () => {
+  const [{ detail, remedies }] = assess(4, [UNCONSENTED]).conditions;
+  expect(detail).toContain(POLICY.changes[0]);
+  expect(remedies[0].command).toEqual(['privacy', 'accept', '7']);
 });

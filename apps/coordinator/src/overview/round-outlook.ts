@@ -11,6 +11,7 @@ import {
   routersMissing,
   type ShortageCause,
   tooFewRouters,
+  type WeakenedPolicy,
 } from '../conditions/router-conditions';
 
 export interface RouterState {
@@ -26,6 +27,7 @@ export interface RoundFacts {
   readonly needed: number;
   /** Undefined if the routers are irrelevant, because no round is planned or the policy rejects it. */
   readonly routers: readonly RouterState[] | undefined;
+  readonly policy: WeakenedPolicy;
   /** The conditions of the committee, the documents, the plan and the cluster's budget. */
   readonly obstacles: readonly Condition[];
 }
@@ -37,8 +39,8 @@ interface Outlook {
 }
 
 /** @param withNames Whether the caller may see the routers' names. The answer never depends on it. */
-export function assessNextRound({ needed, routers, obstacles }: RoundFacts, withNames: boolean): Outlook {
-  const conditions = routers ? checkRouters(routers, needed, withNames) : [];
+export function assessNextRound({ needed, routers, policy, obstacles }: RoundFacts, withNames: boolean): Outlook {
+  const conditions = routers ? checkRouters(routers, needed, policy, withNames) : [];
   return { canSucceed: getVerdict([...obstacles, ...conditions]) !== 'broken', conditions };
 }
 
@@ -48,7 +50,12 @@ function findCause({ presence, decline, isLate }: RouterState): ShortageCause | 
   return decline ?? (isLate ? 'late' : undefined);
 }
 
-function checkRouters(routers: readonly RouterState[], needed: number, withNames: boolean): Condition[] {
+function checkRouters(
+  routers: readonly RouterState[],
+  needed: number,
+  policy: WeakenedPolicy,
+  withNames: boolean,
+): Condition[] {
   const admitted = routers.length;
   if (admitted < needed) return [rosterTooSmall({ needed, admitted })];
   const select = (isSelected: (state: RouterState) => boolean) => {
@@ -69,7 +76,8 @@ function checkRouters(routers: readonly RouterState[], needed: number, withNames
   const hasSpare = available > needed;
   const lacksOnlyConsent = isShort && causes.every(({ cause }) => cause === 'consent');
 
-  const found = unconsented.count > 0 ? [consentMissing({ ...unconsented, blocksRounds: lacksOnlyConsent })] : [];
+  const found =
+    unconsented.count > 0 ? [consentMissing({ ...unconsented, policy, blocksRounds: lacksOnlyConsent })] : [];
   if (lacksOnlyConsent) return found;
   if (isShort) return [tooFewRouters({ ...attendance, available, causes }), ...found];
   if (exhausted.count > 0) found.push(routersExhausted({ ...exhausted, hasSpare }));

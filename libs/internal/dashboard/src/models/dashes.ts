@@ -53,7 +53,9 @@ export function explainDashes(
 /** Returns one line for each reason, which names the columns that it applies to. */
 export function listDashReasons(cells: Row['cells']): string[] {
   const columns = (Object.keys(cells) as ColumnName[]).filter((column) => cells[column]);
-  return [...Map.groupBy(columns, (column) => cells[column]?.gap?.note)].flatMap(([note, group]) =>
-    note ? `No value for ${group.map((column) => getTitle(column, columns)).join(', ')}. ${note}` : [],
-  );
+  const notes = new Set(columns.flatMap((column) => cells[column]?.gap?.note ?? []));
+  return [...notes].map((note) => {
+    const titles = columns.filter((column) => cells[column]?.gap?.note === note).map((name) => getTitle(name, columns));
+    return `No value for ${titles.join(', ')}. ${note}`;
+  });
 }

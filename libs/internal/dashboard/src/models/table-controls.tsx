@@ -80,5 +80,5 @@ function describeRounds(pooled: PublishedSignal['pooled']): string {
   const cause = skipped.every(({ reason }) => reason === 'different_settings')
     ? "the fleet's settings changed"
     : 'the others cannot be combined';
-  return `Only ${rounds.length} of ${formatRounds(rounds.length + skipped.length)}, ${days}, because ${cause}`;
+  return `Only ${rounds.length} of ${rounds.length + skipped.length} rounds, ${days}, because ${cause}`;
 }
