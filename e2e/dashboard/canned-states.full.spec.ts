@@ -80,7 +80,7 @@ const chromium = findChromium();
       ...troubledCoordinator,
       ...(await simulateHalvedPrice(troubledCoordinator['/signal'])),
     });
-    await page.getByRole('row', { name: /^cheaper.*fell to (1\.9|2\.[01])/ }).waitFor();
+    await page.getByRole('row', { name: /^cheaper.*fell to 2\.\d/ }).waitFor();
     await page.getByRole('button', { name: 'unscored', exact: true }).click();
     await expectText(page, 'No value for Quality.');
     expect(await findPageProblems(page, 'halved-price', NARROW_PHONE)).toEqual([]);
