@@ -117,7 +117,9 @@ const chromium = findChromium();
     });
 
     it('reports the first day of a halved price as unconfirmed', async () => {
-      await page.route(/\/signal\/history/, (route) => route.fulfill({ json: halvedPriceHistory }), { times: 1 });
+      await page.route(`**/signal/history?pair=atlas-pro%3A${DEFAULT_TASKS[0]}`, (route) =>
+        route.fulfill({ json: halvedPriceHistory }),
+      );
       await page.getByRole('button', { name: `atlas-pro, ${DEFAULT_TASKS[0]}` }).click();
       await expectText(page, 'The latest value, 2.0, differs, but the change is not yet confirmed.');
       expect(await findPageProblems(page, 'unconfirmed', NARROW_PHONE)).toEqual([]);

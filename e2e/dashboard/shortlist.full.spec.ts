@@ -235,7 +235,7 @@ const listTraffic = (round: number): PairTraffic[] =>
 
     it('explains a history that fails to load', async () => {
       await open(service);
-      await page.route('**/history?*', (route) =>
+      await page.route('**/history?pair=delta*', (route) =>
         route.fulfill({ status: 503, json: { detail: 'the store is busy' } }),
       );
       await page.getByRole('button', { name: 'delta' }).click();
