@@ -38,7 +38,7 @@ const chromium = findChromium();
       .allTextContents();
 
   it('explains a mark where the reader selects it', async () => {
-    const note = page.getByText('the lead is shared or uncertain');
+    const note = page.getByText(/the lead is shared or uncertain.*different prompts/);
     expect(await note.count()).toBe(0);
     await page.locator('.mark button').first().click();
     await note.waitFor();
@@ -63,9 +63,8 @@ const chromium = findChromium();
   it('explains that the plot shows the price of a token', async () =>
     expect(await page.locator('.task-plot .note').textContent()).toContain('can cost more per request'));
 
-  it('warns once that the prompts differ', async () => {
-    const text = (await page.locator('.panel.models').textContent()) ?? '';
-    expect(text.match(/different prompts|\bbest\b/gi)).toEqual(['different prompts']);
+  it('calls no model the best', async () => {
+    expect(await page.locator('.panel.models').textContent()).not.toMatch(/\bbest\b/i);
   });
 
   it.each([

@@ -17,7 +17,7 @@ export function Explained({ note, children }: Props): JSX.Element {
       <button
         type="button"
         class={isIcon ? 'explain icon' : 'explain'}
-        aria-label={isIcon ? 'Explain this column' : undefined}
+        aria-label={isIcon ? 'Explain' : undefined}
         popovertarget={id}
       >
         {children}
