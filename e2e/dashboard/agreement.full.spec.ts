@@ -388,6 +388,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       page = await logIn(urls.node, async (opened) => {
         await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
       });
+      await page.getByRole('button', { name: 'is clearly higher' }).first().click();
       await page.getByText('Its cause can be a slower host, or longer answers.').waitFor();
     });
     afterAll(() => page?.close());
