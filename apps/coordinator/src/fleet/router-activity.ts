@@ -26,6 +26,8 @@ const DECLINES = new Map<string | undefined, Decline>([
   ['limits.privacy_unit', 'limits'],
 ]);
 
+export type RouterMark = PolledMark & { readonly decline?: Decline | undefined };
+
 interface Activity {
   /** The time of the last poll. */
   readonly lastMs?: number;
@@ -106,10 +108,11 @@ export class RouterActivity {
     this.update(router, { refusals: this.get(router).refusals + 1, lastRejection });
   }
 
-  /** Returns a cluster's active routers, each with its mark if it has reported one. */
-  listMarks(cluster: string, nowMs: number): Map<string, PolledMark | undefined> {
-    const marks = new Map<string, PolledMark | undefined>();
-    for (const [router, { mark }] of this.listActive(nowMs, cluster)) marks.set(router, mark);
+  /** Returns a cluster's active routers, each with its mark and its reason to decline if it has reported a mark. */
+  listMarks(cluster: string, nowMs: number): Map<string, RouterMark | undefined> {
+    const marks = new Map<string, RouterMark | undefined>();
+    for (const [router, { mark }] of this.listActive(nowMs, cluster))
+      marks.set(router, mark && { ...mark, decline: this.findDecline(router) });
     return marks;
   }
 

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { type Decline } from '@secagg/conditions';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
 import { buildSignedFields, createSignedLayout, DAY_MS, nameFields, type RoundRange } from '@secagg/schema/internal';
@@ -15,12 +16,16 @@ interface Situation {
   /** The rounds that the first routers have retained. The others have all three. */
   readonly retained?: readonly RoundRange[][];
   readonly absent?: { readonly count: number; readonly ids: readonly number[] };
+  readonly declines?: readonly Decline[];
   readonly restoredAtMs?: number;
   readonly maxParticipants?: number;
 }
 
 /** Returns the minimum of a round among eight routers, and each carried round with the number of routers that lack it. */
-function plan({ retained = [], absent, restoredAtMs, maxParticipants = 100 }: Situation = {}): [number, string[]] {
+function plan({ retained = [], declines = [], absent, restoredAtMs, maxParticipants = 100 }: Situation = {}): [
+  number,
+  string[],
+] {
   const { cluster, coordinator, routers } = new LocalFleet({
     routers: 8,
     committee: { size: 1, threshold: 1 },
@@ -50,7 +55,12 @@ function plan({ retained = [], absent, restoredAtMs, maxParticipants = 100 }: Si
     }),
   });
   Object.assign(state.numbering, { restoredAtMs });
-  const marks = new Map(ids.map((id, i) => [id, { markMs: getTime(3), retained: retained[i] ?? [[1, 3] as const] }]));
+  const marks = new Map(
+    ids.map((id, i) => [
+      id,
+      { markMs: getTime(3), decline: declines.at(i), retained: retained[i] ?? [[1, 3] as const] },
+    ]),
+  );
   const requested = {
     cluster,
     keys: [],
@@ -76,6 +86,13 @@ it.each<[string, Situation, number, string[]]>([
     { retained: [[]], absent: { count: 1, ids: [0] } },
     6,
     ['1-0', '2-0', '3-0'],
+  ],
+  ['does not wait for a router without consent', { retained: [[]], declines: ['consent'] }, 6, ['1-0', '2-0', '3-0']],
+  [
+    'carries nothing if it would need an exhausted router',
+    { retained: [[]], declines: ['limits', 'budget', 'budget'] },
+    6,
+    [],
   ],
   ['carries nothing after over a quarter has declined', { absent: { count: 3, ids: [0, 1, 2] } }, 6, []],
   ['carries nothing if some absent routers are unknown', { absent: { count: 2, ids: [0] } }, 6, []],

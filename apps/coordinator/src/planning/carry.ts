@@ -1,4 +1,5 @@
 /** Adds the totals that are due to a round's plan (docs/reference/rounds.md, "Carried totals"). */
+import { type Decline } from '@secagg/conditions';
 import {
   type CoordinatorState,
   getCarryingMinimum,
@@ -14,6 +15,9 @@ import { withActiveFields } from './active-fields';
 import { findNextPeriod, type Marks } from './periods';
 
 type TimedPlan = Pick<RoundPlan, 'carried' | 'durationMs' | 'minParticipantsPerGroup'>;
+
+/** Such a router would raise the minimum without contributing. An owner's limits may accept the next round. */
+const willDecline = (decline: Decline | undefined): boolean => decline === 'consent' || decline === 'budget';
 
 /**
  * Returns the parts of the next round that depend on what its routers have retained. The polls are only hints: a wrong
@@ -33,7 +37,7 @@ export function planCarrying(
   // A retry must not depend on a router that has just failed to take part, because carrying may have been the cause.
   if (!spans || !policy || !period || count > absent.length) return plain;
   const retained = period.routers
-    .filter((router) => !absent.includes(router))
+    .filter((router) => !absent.includes(router) && !willDecline(marks.get(router)?.decline))
     .map((router) => {
       const ranges = marks.get(router)?.retained ?? [];
       return [router, { has: (round: number) => ranges.some(([from, to]) => from <= round && round <= to) }] as const;

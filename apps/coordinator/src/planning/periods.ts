@@ -17,14 +17,14 @@ import { SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
-import { type PolledMark } from '../fleet/polled-marks';
+import { type RouterMark } from '../fleet/router-activity';
 import { eligibleRouters, findCluster } from '../fleet/routers';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 export const MAX_WAIT_MS = 600_000;
 
 /** The connected routers, each with its mark if it has reported one. */
-export type Marks = ReadonlyMap<string, Omit<PolledMark, 'atMs'> | undefined>;
+export type Marks = ReadonlyMap<string, Omit<RouterMark, 'atMs'> | undefined>;
 
 export interface NextPeriod {
   readonly startMs: number;
