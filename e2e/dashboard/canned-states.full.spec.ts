@@ -149,7 +149,7 @@ const chromium = findChromium();
 
     it('shows success, latency and the chosen column on a phone', async () => {
       await page.setViewportSize({ width: 390, height: 800 });
-      await page.getByLabel('Column').selectOption('Quality');
+      await page.getByLabel('Column', { exact: true }).selectOption('Quality');
       const titles = await page.locator('.models thead th:visible').allTextContents();
       const columns = ['Success (%)', 'Quality', 'Median latency (s)'];
       expect(titles).toEqual(['Model', ...columns]);

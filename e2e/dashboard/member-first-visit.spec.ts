@@ -1,5 +1,7 @@
 /** Opens the page of a node that has no gateway yet. member-page.full.spec.ts continues from there to a result. */
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { type Browser, type Page } from 'playwright-core';
 import { freePort } from '@secagg/test-support/ports';
 import { Fleet } from '../support/fleet';
@@ -49,5 +51,13 @@ const MODELS = ['large', 'medium', 'small'];
   it("lists the fleet's models", async () => {
     expect(await page.locator('.model-names li:visible').allTextContents()).toEqual(MODELS);
     expect(await findPageProblems(page, 'member-empty')).toEqual([]);
+  });
+
+  it('retains those models after its HTTP example has reported another name', async () => {
+    const example = page.locator('.connection .fact', { hasText: 'plain HTTP' }).locator('.command code');
+    const script = (await example.allTextContents()).join('\n').replace(`"${MODELS[0]}"`, '"unknown"');
+    await promisify(execFile)('sh', ['-ec', script], { env: { PATH: process.env.PATH } });
+    await getConnection().getByText('To connect LiteLLM').waitFor({ state: 'detached' });
+    expect(await page.locator('.model-names li:visible').allTextContents()).toEqual(MODELS);
   });
 });

@@ -124,7 +124,7 @@ it('names the lone model only in the status of its user', async () => {
     );
   await eventually('the note', async () => (await listNotes('a')).length > 0, 60_000);
   expect(await listNotes('a')).toEqual([
-    expect.stringMatching(/decrypt lone, so.* 2,000 of this node's 3,200 requests.* 3 routers have \d+ requests/),
+    expect.stringMatching(/decrypt lone, so.* 2,000 of this node's 3,200 requests.* 3 routers with \d+ requests/),
   ]);
   expect(await listNotes('b')).toEqual([]);
   await report(urls[0], 'lone', 10);
