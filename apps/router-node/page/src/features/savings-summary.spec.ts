@@ -1,5 +1,5 @@
 import { type UsageReport } from '@secagg/client';
-import { formatTitle, selectForecasts, summarise } from './savings-summary';
+import { formatPoints, formatTitle, selectForecasts, summarise } from './savings-summary';
 
 const createQuality = (gain: number, sd: number, needed = 0, measured = true) => ({
   ...{ requests: 1000, chosen: 0.75 + gain, default: 0.75, difference_sd: sd },
@@ -65,3 +65,6 @@ it.each([
 ])('names the default models %j', (models, ending) => {
   expect(formatTitle(models)).toBe(`Compared with your default ${ending}`);
 });
+
+it('gives no sign to a difference that rounds to zero', () =>
+  expect(formatPoints(-0.0004, 0.01)).toBe('0.0\u00a0±\u00a02.0'));

@@ -89,7 +89,10 @@ export function describeRatio(ratio: number): string {
 export const toPoints = (quality: number): string => (100 * quality).toFixed(1);
 
 /** Uses no-break spaces, so that a line never ends between a value and its margin. */
-export const formatPoints = (gain: number, sd: number): string =>
-  `${gain < 0 ? '−' : '+'}${toPoints(Math.abs(gain))}\u00a0±\u00a0${toPoints(2 * sd)}`;
+export function formatPoints(gain: number, sd: number): string {
+  const points = toPoints(Math.abs(gain));
+  const sign = gain < 0 ? '−' : '+';
+  return `${Number(points) === 0 ? '' : sign}${points}\u00a0±\u00a0${toPoints(2 * sd)}`;
+}
 
 export const formatGain = (gain: number, sd: number): string => `${formatPoints(gain, sd)} points`;
