@@ -86,7 +86,8 @@ function installPackage(directory: string): void {
   afterAll(async () => {
     await browser?.close();
     for (const terminal of terminals) await terminal.close();
-    rmSync(directory, { recursive: true, force: true });
+    // npx can exit while the services are still closing their stores.
+    rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 500 });
   });
 
   it('leads from the root address to a login command that works', async () => {
