@@ -42,6 +42,7 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
     announced >= minimum,
     `periods require a minimum of ${minimum} routers, got ${announced}`,
   );
+  if (!config.carried) return;
   const carrying = getCarryingMinimum(minimum, config.carried);
   rejectUnless(
     'carry.participants',
