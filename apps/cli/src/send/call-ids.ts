@@ -1,7 +1,7 @@
 /** Gives each call of one log an id that it also has in any other export (docs/design/adr/0342-exports-count-once.md). */
 import { hash } from 'node:crypto';
 import { type LoggedCall, mayBeRowNumber } from '@secagg/call-logs';
-import { type ExportedCall, MAX_OTHER_IDS } from '@secagg/gateway-formats/exported-calls';
+import { type ExportedCall, MAX_OTHER_IDS } from '@secagg/gateway-formats/exported-call-schema';
 
 /** The result has 132 bits. */
 const digest = (text: string): string => hash('sha256', text, 'base64url').slice(0, 22);

@@ -1,6 +1,6 @@
 /** The route to which `secagg send` reports the calls of an exported log. */
 import { exportAnswerSchema } from '@secagg/client/internal';
-import { exportedCall } from '@secagg/gateway-formats/exported-calls';
+import { exportedCall } from '@secagg/gateway-formats/exported-call-schema';
 import { defineOperation, describeReply, json, jsonLines, jsonReply, type Operation } from '@secagg/http';
 import { SecaggError } from '@secagg/schema';
 import { toTransferable } from '../ingest/ingest-body';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { type ExportedCall } from '@secagg/gateway-formats/exported-calls';
+import { type ExportedCall } from '@secagg/gateway-formats/exported-call-schema';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { LocalFleet } from '@secagg/protocol/internal';
 import { createSignedLayout, DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';

@@ -1,24 +1,12 @@
 /** Reads the calls that `secagg send` reports to `/v1/exported-calls`. */
-import { RewardObservation, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
 import { describeFirstIssue, GENERAL_TASK } from '@secagg/schema/internal';
 import * as z from 'zod';
 import { type Aliases } from './aliases';
+import { exportedCall } from './exported-call-schema';
 import { parseObservationRow, type RejectedRow, readBatch, toIncomingRow } from './observations';
 import { catchRowProblem } from './row-problems';
 import { idsOfPlain, type ReportedRow } from './rows';
-
-/** A call has one further id for each of its other reports, and up to four that it shares with its retries. */
-export const MAX_OTHER_IDS = 16;
-
-const id = RewardObservation.shape.id.unwrap();
-
-export const exportedCall = z.strictObject({
-  id: id.describe('the same in every export that has this call'),
-  other_ids: z.array(id).max(MAX_OTHER_IDS).optional().describe('a call that shares any of these is the same call'),
-  time_ms: z.int().min(0).optional().describe('when the call happened, in milliseconds since the Unix epoch'),
-  observation: RewardObservation,
-});
-export type ExportedCall = z.input<typeof exportedCall>;
 
 /** The observation is validated after its aliases have been applied. */
 const envelope = exportedCall.extend({ observation: z.unknown() });
