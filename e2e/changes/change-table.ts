@@ -143,7 +143,7 @@ export const SERIES = {
       { command: `${POLICY} --requests-per-pair 500000`, rejects: /--requests-per-pair \d+ or less/ },
       { command: `${POLICY} --max-scores-per-pair 100`, warns: /each member's weight in quality/ },
       {
-        command: `${POLICY} --quotas off --max-scores-per-pair off --dry-run`,
+        command: `${POLICY} --quotas off --carry off --max-scores-per-pair off --dry-run`,
         isWeaker: true,
         warns: /discards the current period/,
       },

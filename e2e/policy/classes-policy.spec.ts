@@ -37,6 +37,8 @@ it.each([
     const fleet = join(directory, `${owners}-${count}`);
     await json(
       ...['fleet', 'init', 'trial', '--dir', fleet, '--owners', owners, '--input', 'signals'],
+      // The classes store nothing between rounds.
+      ...['--carry', 'off'],
       ...['--models', models, '--tasks', 'code,chat', '--nodes', keys.routers.map(({ id }) => id).join()],
     );
     expect(selectSharedTerms(keys.fleet.view.policy)).toEqual(selectSharedTerms(readPolicy(fleet)));
@@ -53,7 +55,7 @@ describe('with 800 requests from each of six routers to a cheap model', () => {
     const path = join(directory, name);
     await json(
       ...['fleet', 'init', 'trial', '--dir', path, '--owners', 'several', '--input', 'signals', ...options],
-      ...['--models', 'small', '--nodes', keys.routers.map(({ id }) => id).join()],
+      ...['--carry', 'off', '--models', 'small', '--nodes', keys.routers.map(({ id }) => id).join()],
     );
     const { clusters, protocol_versions } = readPolicy(path);
     const fleet = new LocalFleet({

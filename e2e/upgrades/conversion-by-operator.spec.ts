@@ -30,7 +30,7 @@ describe('when a cluster with signed pairs lacks protections', () => {
   it('reports those that were not declined', async () => {
     expect(await findProblem()).toMatchObject({
       severity: 'due',
-      detail: expect.stringMatching(/protections: a minimum of routers per pair, a limit on scores$/),
+      detail: expect.stringMatching(/protections: a minimum of routers per pair, a limit on scores, carried totals$/),
     });
   });
 

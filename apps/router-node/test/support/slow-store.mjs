@@ -45,6 +45,7 @@ parentPort.on('message', ({ id, name, argument }) => {
   }
   if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
   if (name === 'setPeriodTerms') return answer({ createdAtMs: 0, isOlder: false });
+  if (name === 'listRetainedRounds') return answer([]);
   if (name === 'forecast') return answer({ isPartial: false, counted: 0, omitted: {}, accepted: [] });
   if (name === 'settleClaim') released[`${argument.roundKey} ${argument.outcome}`] = 1;
   answer(name === 'status' ? status() : undefined);
