@@ -8,7 +8,7 @@ const EXPONENT = /^\d(?:[.,]\d+e\+?|e\+)\d\d$/i;
 const MAYBE_ROUNDED = /^\d{15,30}0$/;
 const SHORT_NUMBER = /^\d{1,9}$/;
 
-/** Whether the id can be the row's position, which every export assigns anew. */
+/** Whether the id can be the row's position, which can differ in every export. */
 export const mayBeRowNumber = (id: string): boolean => SHORT_NUMBER.test(id);
 
 export const ROUNDED_IDS_NOTE =

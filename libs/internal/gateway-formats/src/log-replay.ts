@@ -33,7 +33,7 @@ export interface ReplayRejection {
   readonly rows: number;
 }
 
-/** What some rejected rows show about their calls. */
+/** The facts that some rejected rows show about their calls. */
 export interface RejectedCall {
   readonly model: string | undefined;
   readonly success: boolean | undefined;

@@ -22,7 +22,7 @@ export interface PeriodTotals {
 /** Maps each key that a later round may carry to the value's coordinates, which are omitted if all are zero. */
 type RetainedValues = Readonly<Record<string, readonly number[]>>;
 
-/** What a router retains of one round. It can be stored as JSON. */
+/** The totals that a router retains of one round. They can be stored as JSON. */
 export interface RetainedTotals extends Readonly<Record<CarriedValue, RetainedValues>> {
   readonly startMs: number;
   readonly isRounded: boolean;

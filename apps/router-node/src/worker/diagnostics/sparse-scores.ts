@@ -18,7 +18,7 @@ import { type SignalRecords } from '../../store/observations/signals/signal-reco
 import { getShareVariance } from '../rounds/verified-rounds';
 import { type ScoreLimits, scoresTooFew } from './contribution-conditions';
 
-/** What the node knows about a round, apart from its result. */
+/** The node's facts about a round, apart from its result. */
 export interface RoundContext {
   readonly minimum?: PairMinimum | undefined;
   /** Whether the node has retained the totals that the round left encrypted. */

@@ -58,7 +58,8 @@ class Fleet {
   }
 }
 
-it('never carries a pair that opens by itself', () => expect(new Fleet().run(30, 1000, 300).attempts).toEqual([]));
+it('never carries a pair that opens in a single round', () =>
+  expect(new Fleet().run(30, 1000, 300).attempts).toEqual([]));
 
 it('tries a closed pair in the first round of each week', () => {
   expect(new Fleet().run(22, 200, 50).attempts).toEqual([
@@ -96,7 +97,7 @@ describe('when a whole week stays closed', () => {
     ]);
   });
 
-  it('returns to a week once the pair opens by itself', () => {
+  it('returns to a week once the pair opens in a single round', () => {
     const { attempts } = new Fleet().run(9, 50).run(1, 1000, 300).run(5, 200, 50);
     expect(attempts.at(-1)).toEqual([14, 4, 4]);
   });

@@ -37,7 +37,7 @@ describe('a new fleet', () => {
   });
 });
 
-it('ends with a prerequisite, and does not return by itself', () => {
+it('ends with a prerequisite, and does not return automatically', () => {
   const without = change(create(), { minRoutersPerPair: 1 });
   expect([without, change(without, { minRoutersPerPair: 3 })].map(carries)).toEqual([false, false]);
 });
