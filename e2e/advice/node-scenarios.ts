@@ -176,6 +176,17 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
         isFix: true,
       },
       {
+        reason: 'consent_missing',
+        owner: NODE,
+        commands: ['privacy accept'],
+        async cause(fleet) {
+          await fleet.operate('fleet policy --max-epoch-hours 300');
+          await fleet.operate('fleet publish');
+          await fleet.node(NODE).client.putFleet(fleet.directory.documents());
+        },
+        isFix: true,
+      },
+      {
         reason: 'certificate_ends',
         node: NODE,
         commands: ['fleet renew'],

@@ -21,7 +21,10 @@ const chromium = findChromium();
     await fleet.startCoordinator();
     browser = await launchBrowser(chromium as string);
     const context = await browser.newContext();
-    await stubResponses(context, { ...troubledCoordinator, ...simulateThirtyModels(troubledCoordinator['/signal']) });
+    await stubResponses(context, {
+      ...troubledCoordinator,
+      ...(await simulateThirtyModels(troubledCoordinator['/signal'])),
+    });
     ({ page, complaints } = await openPage(context, createLoginLink()));
     await page.locator('.task-plot svg').waitFor();
   });

@@ -198,6 +198,7 @@ it('is well after the first result, even with a model of its own', async () => {
   await expectStopped(false);
   expect(await readNode('/metrics')).toMatch(/^router_names_mismatched 0$/m);
   await expectPage(createLink(), 'This node is participating', 'member-healthy');
+  await eventually('the next poll of the schedule', async () => Boolean((await readStatus()).results?.next_at));
 });
 
 it.each([

@@ -32,7 +32,8 @@ let real: PublishedSignal;
 beforeAll(async () => {
   const paths = fleet.ids.map((id) => fleet.at(`${id}.csv`));
   for (const [router, path] of paths.entries()) writeFileSync(path, [...formatLog(logs[router])].join(''));
-  preview = (await fleet.operate(`preview --nodes ${fleet.ids.join()}`, ...paths)) as unknown as Preview;
+  // The preview would predict second attempts, which need weeks of rounds.
+  preview = (await fleet.operate(`preview --carry off --nodes ${fleet.ids.join()}`, ...paths)) as unknown as Preview;
 
   await fleet.start({ policy: preview.command.split(' my-fleet ')[1] });
   const endMs = Date.parse(String(preview.end));

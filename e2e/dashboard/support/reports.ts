@@ -93,7 +93,7 @@ export const THIRTY_MODELS = Array.from({ length: 30 }, (_, i) => `${['atlas', '
  * are the quickest. Only the first four have the task `code`, in which none has scores, model 2 lacks every other
  * round, and model 3 has no prices.
  */
-export function simulateThirtyModels(stored: PublishedSignal): Record<string, unknown> {
+export async function simulateThirtyModels(stored: PublishedSignal): Promise<Record<string, unknown>> {
   const rounds = createRoundSimulator('page', { input: 'requests', models: THIRTY_MODELS })(28, (_, task, round, m) => {
     const size = (0.618 * m) % 1;
     const hasCode = m < 4 && (m !== 2 || round % 2 === 0);
@@ -110,6 +110,8 @@ export function simulateThirtyModels(stored: PublishedSignal): Record<string, un
   return {
     '/regressions': buildRegressionReport(rounds.map((round) => summariseRound(round))),
     '/signal?rounds=100': serveSignal(stored, rounds),
+    '/signal?rounds=4': serveSignal(stored, rounds.slice(0, 4)),
+    ...(await serveHistories(rounds)),
   };
 }
 
@@ -129,6 +131,13 @@ export async function simulateHalvedPrice(stored: PublishedSignal): Promise<Reco
     '/regressions': buildRegressionReport(rounds.map((round) => summariseRound(round))),
   };
   for (const count of [4, 100]) responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
+  return { ...responses, ...(await serveHistories(rounds)) };
+}
+
+async function serveHistories(
+  rounds: ReturnType<ReturnType<typeof createRoundSimulator>>,
+): Promise<Record<string, unknown>> {
+  const responses: Record<string, unknown> = {};
   for (const pair of rounds[0].layout.keys)
     responses[`/signal/history?${new URLSearchParams({ pair }).toString()}`] = await buildPairHistory(
       pair,
