@@ -214,6 +214,8 @@ describe.each([...selectReleases(), ...REMOVED_MODES])('the stored fleet %s', (n
             expect(fleet.directory.policy().clusters[0].layout?.pairs?.minimum).not.toHaveProperty('measures');
             await fleet.operate('fleet upgrade');
             await fleet.waitForPolicy(fleet.ids);
+            // The command also adds carried totals, which need each owner's consent.
+            await fleet.acceptPolicy();
             await publish(1);
           });
 
