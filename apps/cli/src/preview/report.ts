@@ -62,7 +62,7 @@ export interface PreviewedPair {
   readonly model: string;
   readonly task: string;
   readonly is_published: boolean;
-  /** The number of the week's rounds whose requests are decrypted, by themselves or in a second attempt. */
+  /** The number of the week's rounds whose requests are decrypted in the first or the second attempt. */
   readonly open_rounds: number;
   /** For each measure that some of those rounds leave encrypted, the number of rounds that decrypt it. */
   readonly measure_open_rounds: Readonly<Record<string, number>>;
