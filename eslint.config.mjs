@@ -176,7 +176,7 @@ export default tseslint.config(
   },
   {
     // A library lists the libraries that it imports. Only the root lists other packages, so that each has one version.
-    files: ['libs/**/package.json'],
+    files: ['libs/**/package.json', 'tools/testing/testbed/package.json'],
     plugins: { '@nx': nx },
     languageOptions: { parser: jsonParser },
     rules: {

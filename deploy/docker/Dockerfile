@@ -20,11 +20,13 @@ RUN --mount=type=secret,id=npmrc,target=/root/.npmrc --mount=type=secret,id=ca \
   && node tools/build/omit-test-packages.mjs && npm ci --no-audit --no-fund
 COPY . .
 # Every image contains the whole `secagg` package. The main.js symlink selects the entry point.
+# `npm install` links the libraries, which were missing during `npm ci`, and `npm prune` removes those links again.
 # The image can load only native binaries for Node.js, glibc and its own architecture, so remove the others.
 RUN --mount=type=secret,id=npmrc,target=/root/.npmrc --mount=type=secret,id=ca \
   if [ -f /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi \
+  && node tools/build/omit-test-packages.mjs && npm install --offline --no-audit --no-fund \
   && node tools/run.mjs workspace:programs \
-  && npm prune --omit=dev --no-audit --no-fund \
+  && npm pkg delete workspaces && npm prune --omit=dev --no-audit --no-fund \
   && find node_modules -type f -path '*/prebuilds/*' ! -path "*/linux-$(node -p process.arch)/*.node" -delete \
   && chmod 0755 dist/tools/cli/main.js \
   && find dist -name '*.map' -delete \

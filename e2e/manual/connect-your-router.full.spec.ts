@@ -12,6 +12,7 @@ import { spansSchema } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { parse } from 'yaml';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 import { Fleet } from '../support/fleet';
 
 const workspace = resolve(__dirname, '../..');
@@ -198,8 +199,8 @@ async function runProgram(text: string): Promise<string> {
     platform: 'node',
     format: 'esm',
     target: 'node26',
-    packages: 'external',
-    alias: { '@secagg/client': join(workspace, 'libs/client/src/index.ts') },
+    external: listRegistryPackages(workspace),
+    nodePaths: [join(workspace, 'node_modules')],
     tsconfig: join(workspace, 'tsconfig.base.json'),
   });
   return (await promisify(execFile)(process.execPath, [outfile], { env: getEnvironment() })).stdout;

@@ -8,6 +8,7 @@ import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { compiler, root } from './declarations.mjs';
+import { TOOL_BUNDLE } from './node-bundle.mjs';
 import portableLibraries from './portable-libraries.cjs';
 import { locateLibrary } from './published-libraries.cjs';
 
@@ -24,7 +25,7 @@ async function listBundledModules() {
     entryPoints: listFiles(PAGES),
     outdir: directory,
     bundle: true,
-    packages: 'external',
+    external: TOOL_BUNDLE.external,
     write: false,
     metafile: true,
   });

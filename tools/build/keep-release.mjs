@@ -4,14 +4,15 @@
 //
 // It needs PostgreSQL. Like all test bundles, the archived programs use the currently installed dependencies.
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { root } from './declarations.mjs';
-import { NODE_BUNDLE, TOOL_BUNDLE } from './node-bundle.mjs';
+import { TOOL_BUNDLE } from './node-bundle.mjs';
+import { getNpmCommand } from './npm.mjs';
 
 const PROGRAMS = ['coordinator', 'router-node', 'parent', 'cli'];
 const TESTBED = join(root, 'tools/testing/testbed');
@@ -20,7 +21,10 @@ const git = (...args) => execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 
 
 /** Returns the files of a commit's programs, by path. */
 async function bundlePrograms(commit, directory) {
+  mkdirSync(directory);
   execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
+  // The workspace's node_modules links to the current libraries, so the commit needs its own.
+  execFileSync(...getNpmCommand(['ci', '--include=dev', '--prefer-offline', '--no-audit']), { cwd: directory });
   execFileSync(process.execPath, ['tools/build/build-kernels.mjs'], { cwd: directory });
   const files = {};
   const outdir = join(directory, 'out');
@@ -28,12 +32,10 @@ async function bundlePrograms(commit, directory) {
     const source = join(directory, 'apps', program, 'src');
     const entryPoints = readdirSync(source).filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'));
     const { outputFiles } = await build({
-      ...NODE_BUNDLE,
+      ...TOOL_BUNDLE,
       entryPoints: entryPoints.map((name) => join(source, name)),
       splitting: true,
-      banner: TOOL_BUNDLE.banner,
       outdir,
-      packages: 'external',
       minifyWhitespace: true,
       minifySyntax: true,
       tsconfig: join(directory, 'tsconfig.base.json'),
@@ -61,8 +63,7 @@ async function loadRecorder(directory) {
     outfile,
     bundle: true,
     platform: 'node',
-    packages: 'external',
-    external: ['*.cjs'],
+    external: [...TOOL_BUNDLE.external, '*.cjs'],
     tsconfig: join(root, 'tsconfig.base.json'),
   });
   for (const name of ['patch-clock.cjs', 'shift-clock-preload.cjs'])
@@ -74,8 +75,8 @@ const commit = String(git('rev-parse', `${process.argv[2] ?? 'HEAD'}^{commit}`))
 const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
 try {
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
-  const files = await bundlePrograms(commit, directory);
-  const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+  const files = await bundlePrograms(commit, join(directory, 'source'));
+  const { version } = JSON.parse(String(git('show', `${commit}:package.json`)));
   replaceArchive(`${version}-${commit.slice(0, 8)}`, files);
   const { recordRelease } = await loadRecorder(directory);
   for (const file of await recordRelease(root)) console.log(`wrote ${file}`);

@@ -3,10 +3,12 @@
  * with `nx release` and moves the unreleased changelog entries under the new version. It does not commit, tag or
  * publish.
  */
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { scriptCommand } from './command.mjs';
 import { root } from './declarations.mjs';
+import { getNpmCommand } from './npm.mjs';
 
 const command = scriptCommand(
   'release',
@@ -36,6 +38,9 @@ if (!entries) throw new Error('CHANGELOG.md has no entries in an unreleased sect
 const title = `## ${version} (${new Date().toISOString().slice(0, 10)})`;
 write('CHANGELOG.md', changelog.replace(`${heading}\n`, `## Unreleased\n\n${title}\n`));
 write('package.json', read('package.json').replace(/^( {2}"version": ").*"/m, `$1${version}"`));
+// The lock file has the version of each library.
+if (!dryRun)
+  execFileSync(...getNpmCommand(['install', '--package-lock-only', '--offline', '--no-audit']), { cwd: root });
 const chart = 'deploy/helm/secagg/Chart.yaml';
 write(chart, read(chart).replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
 const patch = 'deploy/kubernetes/sidecar-patch.yaml';

@@ -18,6 +18,7 @@ export function runOnShippedLock(args) {
   const { devDependencies, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
   for (const name of BUNDLED_PACKAGES) manifest.dependencies[name] = devDependencies[name];
   delete manifest.scripts;
+  delete manifest.workspaces;
 
   const temporary = mkdtempSync(join(tmpdir(), 'secagg-shipped-'));
   // npm names an SBOM's subject after its directory.

@@ -448,3 +448,6 @@ export {
 } from './policy/weaker-terms';
 export { formatRoundEpsilon } from './policy/wording';
 export { type ExpectedRound } from './core/round/pair-minimum';
+export type { ContributionSet } from './core/round/decision';
+export type { SettledRound } from './core/router/settle';
+export type { TermValues } from './policy/choices';

@@ -5,6 +5,7 @@ const preset = require('../../../jest.preset.cjs');
 module.exports = {
   ...preset,
   rootDir: join(__dirname, '../../..'),
+  resolver: join(__dirname, 'sandbox-resolver.cjs'),
   runner: join(__dirname, 'bailing-runner.cjs'),
   testEnvironment: join(__dirname, 'bailing-environment.cjs'),
   // Stryker detects endless loops. A test that timed out on a busy machine would appear to have killed its mutant.

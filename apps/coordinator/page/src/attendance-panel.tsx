@@ -1,7 +1,7 @@
 /** Shows which routers the recent published rounds include, as a grid. */
 import { type ClusterRouters, type RoundAttendance } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { useState } from 'preact/hooks';
 
 type Router = ClusterRouters['routers'][number];

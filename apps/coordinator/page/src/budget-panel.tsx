@@ -1,12 +1,12 @@
 /** Shows the remaining privacy budget, its history and how long it is projected to last. */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { Chart } from '@secagg/dashboard/parts/chart';
-import { Explained } from '@secagg/dashboard/parts/explained';
+import { Chart } from '@secagg/dashboard/parts/chart.tsx';
+import { Explained } from '@secagg/dashboard/parts/explained.tsx';
 import { formatDate, formatNumber, formatPercent } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
+import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget.tsx';
 import { DAY_MS } from '@secagg/schema/internal';
 
 const SHARE_NOTE = 'Percentages are based on rho because, unlike epsilon, it adds up across rounds.';

@@ -10,9 +10,9 @@ import {
   type WaitingEnrolments,
 } from '@secagg/coordinator-api';
 import { type Polled, useNow, usePolled } from '@secagg/dashboard/api/request';
-import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
+import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel.tsx';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AttendancePanel } from './attendance-panel';
@@ -24,12 +24,12 @@ import { RoundLink } from './round-link';
 import { isRunning, renderOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
-import { OtherNotes } from '@secagg/dashboard/parts/notes';
-import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
-import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
-import { Select } from '@secagg/dashboard/parts/select';
-import { Table } from '@secagg/dashboard/parts/table';
-import { type DueItem } from '@secagg/dashboard/parts/problems';
+import { OtherNotes } from '@secagg/dashboard/parts/notes.tsx';
+import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header.tsx';
+import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel.tsx';
+import { Select } from '@secagg/dashboard/parts/select.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
+import { type DueItem } from '@secagg/dashboard/parts/problems.tsx';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 
 const OVERVIEW_POLL_MS = 3000;

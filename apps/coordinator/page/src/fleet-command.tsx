@@ -1,5 +1,5 @@
 /** Shows commands in the form in which this fleet's operator runs them, such as with `npx` or a fleet directory. */
-import { Command } from '@secagg/dashboard/parts/panel';
+import { Command } from '@secagg/dashboard/parts/panel.tsx';
 import { createContext, type JSX } from 'preact';
 import { useContext } from 'preact/hooks';
 

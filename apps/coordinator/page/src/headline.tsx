@@ -2,11 +2,11 @@
 import { type ListedRound, type Overview } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { PrivacyNotes } from '@secagg/dashboard/parts/notes';
-import { Command } from '@secagg/dashboard/parts/panel';
-import { type DueItem } from '@secagg/dashboard/parts/problems';
-import { Verdict } from '@secagg/dashboard/parts/verdict';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
+import { PrivacyNotes } from '@secagg/dashboard/parts/notes.tsx';
+import { Command } from '@secagg/dashboard/parts/panel.tsx';
+import { type DueItem } from '@secagg/dashboard/parts/problems.tsx';
+import { Verdict } from '@secagg/dashboard/parts/verdict.tsx';
 import { type JSX } from 'preact';
 import { FleetCommand } from './fleet-command';
 import { RoundLink } from './round-link';

@@ -1,5 +1,5 @@
 /** The entry point of the coordinator's page. */
-import { startDashboard } from '@secagg/dashboard/app';
+import { startDashboard } from '@secagg/dashboard/app.tsx';
 import { CoordinatorPage } from './coordinator-page';
 
 startDashboard({

@@ -10,7 +10,7 @@ import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCountdown } from '@secagg/dashboard/parts/format';
 import { formatDuration, formatOmitted, isFinalPhase } from '@secagg/schema/internal';
 import { type VNode } from 'preact';
-import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { FleetCommand } from './fleet-command';
 import { RoundLink } from './round-link';
 

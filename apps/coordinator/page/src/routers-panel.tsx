@@ -3,8 +3,8 @@ import { describeDecline } from '@secagg/conditions';
 import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatDate, formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
-import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
-import { Table } from '@secagg/dashboard/parts/table';
+import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 import { FleetCommand } from './fleet-command';
 
 type RouterRow = ClusterRouters['routers'][number];

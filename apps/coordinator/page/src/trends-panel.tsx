@@ -1,7 +1,7 @@
 /** Charts one metric across recent rounds, for the busiest models of one task that match the filter. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
-import { Chart } from '@secagg/dashboard/parts/chart';
+import { Chart } from '@secagg/dashboard/parts/chart.tsx';
 import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
 import {
   getBounds,
@@ -11,11 +11,11 @@ import {
   MEASURE_LABELS,
   readEstimate,
 } from '@secagg/dashboard/parts/measures';
-import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { Select } from '@secagg/dashboard/parts/select';
+import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { Select } from '@secagg/dashboard/parts/select.tsx';
 import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
-import { ModelSearch } from '@secagg/dashboard/view/model-search';
+import { ModelSearch } from '@secagg/dashboard/view/model-search.tsx';
 import { createNameFilter } from '@secagg/dashboard/view/name-filter';
 import {
   CAP_NOTE,

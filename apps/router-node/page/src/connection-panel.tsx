@@ -1,8 +1,8 @@
 /** Shows how to connect a gateway, and which model names the fleet counts. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { formatCount } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { Command, Panel } from '@secagg/dashboard/parts/panel';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
+import { Command, Panel } from '@secagg/dashboard/parts/panel.tsx';
 import { type JSX } from 'preact';
 
 /** A longer list is folded, so that it does not push the steps off the screen. */

@@ -2,8 +2,8 @@
 import { type BudgetHistoryPage, type RouterNodeStatus } from '@secagg/client';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { formatCount, formatDate, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { Empty, Fact, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
+import { Empty, Fact, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { type ContributionRow, listContributionRows } from './contribution-rows';
 import { LedgerPanel } from './ledger-panel';
 

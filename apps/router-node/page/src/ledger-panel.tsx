@@ -3,10 +3,10 @@ import { type BudgetHistoryPage, type RouterNodeStatus } from '@secagg/client';
 import { type RouterPrivacy } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatNumber, formatRelativeTime } from '@secagg/dashboard/parts/format';
-import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
-import { Table } from '@secagg/dashboard/parts/table';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
+import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 import { type JSX } from 'preact';
 
 interface Props {

@@ -1,5 +1,5 @@
 /** The entry point of the node's page. */
-import { startDashboard } from '@secagg/dashboard/app';
+import { startDashboard } from '@secagg/dashboard/app.tsx';
 import { RouterPage } from './router-page';
 
 startDashboard({

@@ -4,11 +4,11 @@ import { explainLimits } from '@secagg/dashboard/models/rows';
 import { type OwnComparison } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
-import { renderCell } from '@secagg/dashboard/models/value-column';
+import { renderCell } from '@secagg/dashboard/models/value-column.tsx';
 import { listComparisonRows, listUncomparedTasks } from './comparison-rows';
 import { formatRounds } from '@secagg/dashboard/parts/format';
-import { Loaded } from '@secagg/dashboard/parts/panel';
-import { Table } from '@secagg/dashboard/parts/table';
+import { Loaded } from '@secagg/dashboard/parts/panel.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 
 const MIX_NOTE =
   'Apart from the requests, the values are weighted to the same mix of tasks and rounds, so they can differ from your ' +

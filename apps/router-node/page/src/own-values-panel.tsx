@@ -9,11 +9,11 @@ import {
   needsGroups,
   type TaskRow,
 } from '@secagg/dashboard/models/task-groups';
-import { buildValueColumns } from '@secagg/dashboard/models/value-column';
+import { buildValueColumns } from '@secagg/dashboard/models/value-column.tsx';
 import { formatCount } from '@secagg/dashboard/parts/format';
-import { Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { Select } from '@secagg/dashboard/parts/select';
-import { Table } from '@secagg/dashboard/parts/table';
+import { Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { Select } from '@secagg/dashboard/parts/select.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 import { useView } from '@secagg/dashboard/view/current-view';
 import { createNameFilter } from '@secagg/dashboard/view/name-filter';
 import { formatDuration, HOUR_MS, type OwnValues, QUANTITY_BY_NAME } from '@secagg/schema/internal';

@@ -9,6 +9,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { buildRegressionReport } from '@secagg/regressions';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 import { SERVICES } from '../../src/worker/observation-store';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -119,7 +120,7 @@ it('bundles no code that reads observations into the main thread', async () => {
       outdir: '/nowhere',
       platform: 'node',
       format: 'esm',
-      packages: 'external',
+      external: listRegistryPackages(workspace),
       tsconfig: join(workspace, 'tsconfig.base.json'),
       absWorkingDir: workspace,
       logLevel: 'silent',

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 
 interface Selection {
   readonly kind: string;
@@ -15,7 +16,7 @@ const [{ text: program }] = buildSync({
   tsconfig: join(__dirname, '../../../../tsconfig.base.json'),
   bundle: true,
   platform: 'node',
-  packages: 'external',
+  external: listRegistryPackages(join(__dirname, '../../../..')),
   define: { 'import.meta.url': JSON.stringify(__filename) },
   write: false,
 }).outputFiles;

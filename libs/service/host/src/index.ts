@@ -130,6 +130,7 @@ export {
   previewSettings,
   readSettings,
   settingRows,
+  type OtherVariable,
 } from './settings/read-settings';
 export { describeRemovedUsage, findRemovedOption } from './settings/retired';
 export { decodeTextFile, MAX_FILE_DEPTH, parseJsonFile, parseStrictJson, quoteJsonKey } from './settings/text-file';

@@ -22,7 +22,11 @@ const runNpm = (cwd, ...args) =>
 /** npm 12 returns an object by package name, and earlier versions an array. */
 const pack = (cwd, ...options) => Object.values(JSON.parse(runNpm(cwd, 'pack', '--json', ...options)))[0];
 
-const manifest = { ...JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')), scripts: undefined };
+const manifest = {
+  ...JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')),
+  scripts: undefined,
+  workspaces: undefined,
+};
 const staging = mkdtempSync(join(tmpdir(), 'secagg-pack-'));
 const writeManifest = (content) =>
   writeFileSync(join(staging, 'package.json'), `${JSON.stringify(content, null, 2)}\n`);

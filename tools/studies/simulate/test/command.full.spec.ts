@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 
 // Build inside the workspace, because external packages are resolved relative to the script.
 const directory = mkdtempSync(join(__dirname, '../../../..', 'node_modules', '.simulate-test-'));
@@ -15,7 +16,7 @@ beforeAll(() => {
     platform: 'node',
     target: 'node26',
     format: 'esm',
-    packages: 'external',
+    external: listRegistryPackages(join(__dirname, '../../../..')),
     tsconfig: join(__dirname, '../../../..', 'tsconfig.base.json'),
     outfile: script,
     logLevel: 'error',

@@ -97,11 +97,14 @@ jest.setTimeout(1_500_000);
   it('contains no development dependencies', async () => {
     const { root } = await buildah.createContainer('secagg/secagg');
     const { packages } = JSON.parse(readFileSync(join(workspace, 'package-lock.json'), 'utf8')) as {
-      packages: Record<string, { dev?: boolean }>;
+      packages: Record<string, { dev?: boolean; devOptional?: boolean }>;
     };
     const installed = Object.keys(packages).filter((path) => existsSync(join(root, 'app', path)));
     expect(installed).toContain('node_modules/express');
-    expect(installed.filter((path) => packages[path].dev)).toEqual([]);
+    expect(installed.filter((path) => packages[path].dev || packages[path].devOptional)).toEqual([]);
+    expect(
+      readdirSync(join(root, 'app/node_modules'), { recursive: true }).filter((path) => /^@secagg./.test(String(path))),
+    ).toEqual([]);
   });
 
   it('lets a user that the platform chooses write to the data directory', async () => {

@@ -40,7 +40,7 @@ describe('in a directory whose name looks like a pattern or a test directory', (
     const others = ['tools/testing/fuzz/src/tool.spec.ts', 'apps/cli/test/service.spec.ts', 'e2e/rounds/fleet.spec.ts'];
     const longer = ['slow', 'full', 'scheduled'].map((tier) => `libs/schema/src/long.${tier}.spec.ts`);
     for (const path of [quick, ...others, ...longer]) createEmptyFile(path);
-    for (const path of trackedFiles(':(glob)tools/testing/*', 'jest.*.cjs', 'tsconfig.base.json'))
+    for (const path of trackedFiles(':(glob)tools/testing/*', 'jest.*.cjs'))
       cpSync(join(root, path), join(checkout, path));
     symlinkSync(join(root, 'node_modules'), join(checkout, 'node_modules'), 'junction');
 

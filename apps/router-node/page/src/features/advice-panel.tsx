@@ -1,7 +1,7 @@
 /** Shows whether the fleet's scores agree with the gateway's own, and how routing uses them. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { formatCount } from '@secagg/dashboard/parts/format';
-import { Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { Panel, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 
 type Advice = NonNullable<RouterNodeStatus['fleet_advice']>;
 

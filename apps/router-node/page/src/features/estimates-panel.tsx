@@ -4,10 +4,10 @@ import { type TrendMeasure } from '@secagg/coordinator-api';
 import { type Prior } from '@secagg/priors';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { type Estimate } from '@secagg/dashboard/parts/format';
-import { type HeatCell, HeatMap } from '@secagg/dashboard/parts/heat-map';
+import { type HeatCell, HeatMap } from '@secagg/dashboard/parts/heat-map.tsx';
 import { qualifyMean, MEASURE_LABELS, toEstimate } from '@secagg/dashboard/parts/measures';
-import { Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { Select } from '@secagg/dashboard/parts/select';
+import { Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { Select } from '@secagg/dashboard/parts/select.tsx';
 import { useRef, useState } from 'preact/hooks';
 import { estimateSuccess } from './prior-success';
 

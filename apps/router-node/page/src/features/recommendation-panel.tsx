@@ -11,8 +11,8 @@ import {
   type Recommendation,
   type Recommendations,
 } from '@secagg/comparison';
-import { Panel } from '@secagg/dashboard/parts/panel';
-import { type Column, Table } from '@secagg/dashboard/parts/table';
+import { Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { type Column, Table } from '@secagg/dashboard/parts/table.tsx';
 
 export const RecommendationPanel = ({ report }: { report: Recommendations }) => (
   <Panel id="recommendations" title="Is there a cheaper model?">

@@ -2,8 +2,8 @@
 import { type RouterNodeStatus, type RoutingDecisions } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCount, formatUsd } from '@secagg/dashboard/parts/format';
-import { Empty, Loaded, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
-import { Table } from '@secagg/dashboard/parts/table';
+import { Empty, Loaded, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 import { formatDuration } from '@secagg/schema/internal';
 import { explainDecision } from './explain-decision';
 

@@ -2,9 +2,9 @@
 import { type UsagePeriod, type UsageReport } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatCount, formatPercent, formatUsd } from '@secagg/dashboard/parts/format';
-import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel';
-import { Select } from '@secagg/dashboard/parts/select';
-import { Table } from '@secagg/dashboard/parts/table';
+import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
+import { Select } from '@secagg/dashboard/parts/select.tsx';
+import { Table } from '@secagg/dashboard/parts/table.tsx';
 import {
   describeCostChange,
   describeRatio,

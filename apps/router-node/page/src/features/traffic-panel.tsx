@@ -2,7 +2,7 @@
 import { type UsageReport } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatCount, formatDate, formatHour, formatPercent } from '@secagg/dashboard/parts/format';
-import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
 
 /** The style sheet has this many series colours. All further models share a grey one. */
 const MAX_SERIES = 6;

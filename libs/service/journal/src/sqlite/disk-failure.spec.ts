@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 import { useTestFolder } from '../../test/support/test-directory';
 
 const directory = useTestFolder();
@@ -39,7 +40,7 @@ const PROGRAM = `
     stdin: { contents: PROGRAM, resolveDir: __dirname },
     tsconfig: join(__dirname, '../../../../../tsconfig.base.json'),
     bundle: true,
-    packages: 'external',
+    external: listRegistryPackages(join(__dirname, '../../../../..')),
     platform: 'node',
     write: false,
     logLevel: 'error',

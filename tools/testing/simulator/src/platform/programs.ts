@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { build, type PluginBuild, stop } from 'esbuild';
+import { listRegistryPackages } from '@secagg/test-support/packages';
 import { applyPatches, hooks, type Patch } from './patches';
 import { type ThreadProgram } from './threads';
 
@@ -63,7 +64,7 @@ export async function bundlePrograms(workspace: string, outfile: string, patches
     platform: 'node',
     format: 'cjs',
     target: 'node26',
-    packages: 'external',
+    external: listRegistryPackages(workspace),
     tsconfig: join(workspace, 'tsconfig.base.json'),
     // The services look for their worker script and dashboard next to this URL. The simulation needs neither file.
     define: { 'import.meta.url': JSON.stringify(pathToFileURL(outfile).href) },
