@@ -53,7 +53,7 @@ const moduleBoundaries = (depConstraints, allow = []) => [
     allow,
     depConstraints,
     // A service's main.ts imports this library dynamically, after it has installed the signal handlers.
-    checkDynamicDependenciesExceptions: ['@secagg/host'],
+    checkDynamicDependenciesExceptions: ['@secagg/host/**'],
   },
 ];
 
@@ -291,13 +291,9 @@ export default tseslint.config(
   },
   {
     // Entry points name each export, so that a module's new export is not published by accident.
-    files: [
-      'apps/library/src/index.ts',
-      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{index,internal}.ts`),
-    ],
+    files: ['apps/library/src/index.ts', ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/index.ts`)],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
-      'max-lines': 'off',
     },
   },
   {
@@ -329,7 +325,10 @@ export default tseslint.config(
           patterns: [
             { regex: '^(node:)?fs(/promises)?$', importNames: ['default', 'promises', 'readFile', 'readFileSync'] },
             { regex: '^(node:)?stream/consumers$' },
-          ].map((pattern) => ({ ...pattern, message: 'Use readLimitedFile or readLimitedInput from @secagg/host.' })),
+          ].map((pattern) => ({
+            ...pattern,
+            message: 'Use readLimitedFile or readLimitedInput from @secagg/host/limited-read.',
+          })),
         },
       ],
     },

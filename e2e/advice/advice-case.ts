@@ -2,7 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { type Due } from '@secagg/coordinator-api';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../../apps/cli/src/doctor/finding';

@@ -1,8 +1,11 @@
 /** The coordinator's advice over the life of a recommended fleet. */
 import { mkdirSync, readFileSync } from 'node:fs';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound } from '@secagg/schema';
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { freePort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';

@@ -1,14 +1,9 @@
 /** Checks the budget forecast of real services: in the status, in their scrapes and in the shipped alert. */
 import { writeFileSync } from 'node:fs';
 import { type Budget, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
-import {
-  applyLedgerEvent,
-  computeBudgetOutlook,
-  DAY_MS,
-  decideCharge,
-  decideCorrection,
-  emptyLedger,
-} from '@secagg/dp-noise/internal';
+import { decideCharge, decideCorrection } from '@secagg/dp-noise/internal/ledger/decide';
+import { computeBudgetOutlook } from '@secagg/dp-noise/internal/ledger/outlook';
+import { applyLedgerEvent, DAY_MS, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
 import { needsProgram } from '@secagg/test-support/platform';
 import { eventually } from '@secagg/test-support/wait';
 import { readJson } from '../../apps/cli/src/base/files';

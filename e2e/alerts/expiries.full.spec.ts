@@ -1,5 +1,5 @@
 /** Lets each signed document of a real fleet decay, for a person who has only one service's metrics or its status. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { needsProgram } from '@secagg/test-support/platform';
 import { eventually } from '@secagg/test-support/wait';
 import { MonitoredFleet } from './support/monitored-fleet';

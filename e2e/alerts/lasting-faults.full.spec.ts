@@ -1,5 +1,5 @@
 /** Leaves a fault in a real fleet for over a year, and checks that its operator and a member stay alerted throughout. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { needsProgram } from '@secagg/test-support/platform';
 import { MonitoredFleet } from './support/monitored-fleet';
 import { Recording } from './support/recording';

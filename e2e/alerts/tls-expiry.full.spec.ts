@@ -8,7 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { createServer } from 'node:tls';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { INSTALLED_CA, NGINX_SITE } from '@secagg/host';
+import { INSTALLED_CA, NGINX_SITE } from '@secagg/host/tls/served-chain';
 import { issueCertificate, joinCertificates, type TestCertificate } from '@secagg/test-support/certificates';
 import { needsProgram } from '@secagg/test-support/platform';
 import { getPort, listen } from '@secagg/test-support/ports';

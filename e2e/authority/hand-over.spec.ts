@@ -1,7 +1,7 @@
 /** Rotates the authority's key in a directory that was restored from before the admission of perth. */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
-import { hex } from '@secagg/protocol/internal';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError } from '@secagg/schema';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';

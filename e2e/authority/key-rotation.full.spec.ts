@@ -2,7 +2,8 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { hex, verifyFleet } from '@secagg/protocol/internal';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { waitUntilPrepared } from '@secagg/testbed/held-round';

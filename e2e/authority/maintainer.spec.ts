@@ -2,28 +2,22 @@
 import fs from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import {
-  askToEnrol,
-  askToRenew,
-  type FleetView,
-  secondsLeft,
-  signDocument,
-  storedFreshness,
-  takeFreshness,
-  updateFleet,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { askToEnrol, askToRenew } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { secondsLeft, storedFreshness, takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { listen } from '@secagg/test-support/ports';
 import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
-  DAY_MS,
   enrolmentRequestMessage,
   fleetDocumentsMessage,
-  freshnessProofMessage,
   invitationMessage,
   type InvitationToken,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readSecret } from '../../apps/cli/src/base/files';
 import { Fleet } from '../support/fleet';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
 import { type Bytes, type Decision, type OpenRound, SecaggError, type Signed } from '@secagg/schema';
-import { roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';

@@ -1,7 +1,7 @@
 /** Tests who can consent at one node, whose settings are variables, as in a container. */
 import { RouterNodeClient } from '@secagg/client';
 import { atRest } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { createNodeOwner } from '@secagg/testbed/node-owner';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';

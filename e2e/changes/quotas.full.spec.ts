@@ -1,7 +1,9 @@
 /** Switches a running fleet to quotas. */
 import { type PublishedSignal } from '@secagg/client';
 import { type FieldSpec } from '@secagg/schema';
-import { buildSignedFields, coversExchange, roundConfigMessage, type SignedLayout } from '@secagg/schema/internal';
+import { coversExchange } from '@secagg/schema/internal/layout/exchange';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 

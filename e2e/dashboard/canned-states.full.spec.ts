@@ -1,5 +1,5 @@
 /** Shows the coordinator's page in a real browser, with canned or failing responses for states that are hard to reach. */
-import { DEFAULT_TASKS } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { Fleet } from '../support/fleet';
 import {

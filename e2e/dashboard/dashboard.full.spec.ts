@@ -3,7 +3,7 @@
  * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/reference/monitoring.md there.
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { eventually } from '@secagg/test-support/wait';
 import { makeLargeAttendance, stubResponses, troubledCoordinator } from './support/responses';
 import {

@@ -9,7 +9,7 @@ import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { type RewardObservation } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';

@@ -1,7 +1,7 @@
 /** Runs a real fleet of six with twenty models for a simulated month, and checks both pages' histories and captions. */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
-import { type MeasureHistory, type PairHistory } from '@secagg/coordinator-api';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type MeasureHistory, type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { findChromium, findPageProblems, launchBrowser, openWindow } from './support/browser';
 import { ModelFleet, type PairTraffic, type Service, SERVICES } from './support/model-fleet';
 import { expectText } from './support/page-actions';

@@ -1,5 +1,5 @@
 /** Tests logouts and login links in a real browser, on the pages of a coordinator and of a node. */
-import { createLoginCode } from '@secagg/host';
+import { createLoginCode } from '@secagg/host/login-code';
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';

@@ -4,14 +4,9 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  isAllowed,
-  isOrdinaryCall,
-  readSample,
-  type Recommendation,
-  runComparison,
-  type Sample,
-} from '@secagg/comparison';
+import { isAllowed, isOrdinaryCall, readSample, type Sample } from '@secagg/comparison/logged-call';
+import { type Recommendation } from '@secagg/comparison/report-schema';
+import { runComparison } from '@secagg/comparison/run-comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { freePort, listen } from '@secagg/test-support/ports';

@@ -19,7 +19,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import {
   callLitellm,
   deployment,

@@ -19,10 +19,11 @@ import { RouterNodeClient } from '@secagg/client';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { Launcher } from '@secagg/fixtures/launcher';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { invitationText, parseInvitation } from '@secagg/protocol/internal';
+import { invitationText, parseInvitation } from '@secagg/protocol/internal/core/fleet/enrolment';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { clusterHash, invitationMessage } from '@secagg/schema/internal';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { invitationMessage } from '@secagg/schema/internal/messages/fleet';
 import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 

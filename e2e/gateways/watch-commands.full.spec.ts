@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
-import { parseWatchKeys } from '@secagg/schema/internal';
+import { parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';

@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type IngestAnswer, type RankAnswer } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { spansSchema } from '@secagg/schema/internal';
+import { spansSchema } from '@secagg/schema/internal/layout/served-spans';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { parse } from 'yaml';

@@ -16,7 +16,7 @@ import { findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { splitKey } from '@secagg/schema/internal';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';

@@ -5,19 +5,14 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { routerNodeStatusSchema } from '@secagg/client/internal';
-import { roundWaits } from '@secagg/metrics/internal';
-import { priorProblemSchema } from '@secagg/priors/internal';
+import { routerNodeStatusSchema } from '@secagg/client/internal/router-node/status';
+import { roundWaits } from '@secagg/metrics/internal/rounds';
+import { priorProblemSchema } from '@secagg/priors/internal/pack';
 import { RewardObservation } from '@secagg/schema';
-import {
-  abortReason,
-  coordinatorReasons,
-  parentReasons,
-  problems,
-  putOffReasons,
-  roundPhase,
-  routerNodeReasons,
-} from '@secagg/schema/internal';
+import { abortReason } from '@secagg/schema/internal/messages/round';
+import { roundPhase } from '@secagg/schema/internal/messages/work';
+import { problems } from '@secagg/schema/internal/problems';
+import { coordinatorReasons, parentReasons, putOffReasons, routerNodeReasons } from '@secagg/schema/internal/readiness';
 
 const workspace = resolve(__dirname, '../..');
 const pages = readdirSync(join(workspace, 'docs/reference')).map((name) => `docs/reference/${name}`);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { LOG_START_MS } from '@secagg/sandbox/generated-log';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { readGuideCommands } from '@secagg/testbed/guide';
 import { type Preview } from '../../apps/cli/src/preview/report';
 import { json } from '../../apps/cli/test/support/secagg';

@@ -4,15 +4,17 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { askToEnrol, hex, isSignedBy, parseInvitation, verifyFleet } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { askToEnrol, parseInvitation } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, isSignedBy } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
   enrolmentMessage,
   enrolmentRequestMessage,
   fleetDocumentsMessage,
   invitationMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
 import { listen } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { json, secagg } from '../../apps/cli/test/support/secagg';

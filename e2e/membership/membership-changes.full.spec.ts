@@ -1,7 +1,7 @@
 /** Tests what replacing and adding nodes costs a running fleet, against a real coordinator. */
 import { cpSync, rmSync } from 'node:fs';
 import { CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { eventually } from '@secagg/test-support/wait';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';

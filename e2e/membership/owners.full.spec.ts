@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
-import { DEFAULT_TASKS } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { readJson } from '../../apps/cli/src/base/files';

@@ -1,5 +1,5 @@
 /** The commands that change a cluster's signed models and tasks. */
-import { planPolicy } from '@secagg/protocol/internal';
+import { planPolicy } from '@secagg/protocol/internal/policy/plan-policy';
 import { changePolicy, refreshStatement } from '../../apps/cli/src/authority/signing/documents';
 import { Fleet } from '../support/fleet';
 import { deployCoordinator, initFleet } from '../support/membership';

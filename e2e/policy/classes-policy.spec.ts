@@ -8,9 +8,10 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type FleetPolicy, SignalAccumulator } from '@secagg/schema';
-import { policyMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { json } from '../../apps/cli/test/support/secagg';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-classes-policy-'));

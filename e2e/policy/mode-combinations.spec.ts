@@ -1,7 +1,9 @@
 /** Records which pairs of modes the CLI and the protocol reject, and with which check. */
-import { LocalFleet, type RoundPlan } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
-import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { secagg } from '../../apps/cli/test/support/secagg';
 

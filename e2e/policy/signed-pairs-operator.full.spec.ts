@@ -1,10 +1,12 @@
 /** Upgrades a running coordinator to signed pairs with a policy alone, and checks what its operator sees. */
 import { rmSync } from 'node:fs';
 import { type PublishedSignal } from '@secagg/client';
-import { type Forgery } from '@secagg/crypto/internal';
-import { buildContribution, checkRound } from '@secagg/protocol/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound } from '@secagg/schema';
-import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';

@@ -2,12 +2,14 @@
  * Runs six real nodes with the defaults of `--owners several`. Only one of them uses the model `lone`. All use the model
  * `priced`, but only that node reports its cost and quality.
  */
-import { domainHash, unpack, WordSum } from '@secagg/crypto/internal';
+import { unpack, WordSum } from '@secagg/crypto/internal/pad/words';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { forwardRequest, type ProxiedRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { auditTranscript, type PublishedResult } from '@secagg/protocol';
-import { hex, type OpenedRound } from '@secagg/protocol/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type AnswerBody, type Bytes, type Transcript } from '@secagg/schema';
-import { answerBodyMessage, answerMessage } from '@secagg/schema/internal';
+import { answerBodyMessage, answerMessage } from '@secagg/schema/internal/messages/round';
 import { eventually } from '@secagg/test-support/wait';
 import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { readStoredPieces } from '../../apps/coordinator/test/support/stored-pieces';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { type TestPostgres } from '@secagg/fixtures/postgres';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { epochMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { eventually } from '@secagg/test-support/wait';
 import { lastRelease } from '@secagg/testbed/last-release';
 import { Fleet } from '../support/fleet';

@@ -1,14 +1,12 @@
 /** One round of the guide's production fleet, with TLS and proofs, in which single members try to decide a value. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import {
-  buildContribution,
-  type Identity,
-  verifyAnnouncement,
-  verifyEpoch,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type RewardObservation } from '@secagg/schema';
-import { accumulate } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { canRunNginx } from '@secagg/testbed/nginx';

@@ -1,6 +1,6 @@
 /** Follows the procedures for a restored fleet directory and a stolen key, one after another on the same fleet. */
 import { copyFileSync } from 'node:fs';
-import { hex } from '@secagg/protocol/internal';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { fetchPublished, listMembers, replaceDirectory } from '../support/membership';
 import { followOffline, takeOffline } from '../support/offline-authority';
 import { Rehearsal } from './support/rehearsal';

@@ -1,6 +1,6 @@
 /** Follows docs/reference/recovery.md, "The server and most of the committee". */
 import { cpSync, rmSync } from 'node:fs';
-import { epochMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { eventually } from '@secagg/test-support/wait';
 import { Rehearsal } from './support/rehearsal';
 

@@ -1,5 +1,5 @@
 /** Checks the schedule that docs/reference/recovery.md, "The authority's key", gives a fleet with carried ledgers. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { findLocalPlan } from '../../apps/cli/src/authority/policy/configured-terms';
 import { Fleet } from '../support/fleet';
 

@@ -1,6 +1,6 @@
 /** Follows a node's procedures in the manual, one after another on the same fleet. */
 import { copyFileSync, cpSync, rmSync } from 'node:fs';
-import { hex } from '@secagg/protocol/internal';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { fetchPublished } from '../support/membership';

@@ -1,8 +1,8 @@
 /** Follows docs/reference/recovery.md, "Several losses in a row" and the procedures around it. */
 import { rmSync } from 'node:fs';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { type Due } from '@secagg/coordinator-api';
-import { epochMessage } from '@secagg/schema/internal';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { eventually } from '@secagg/test-support/wait';
 import { Rehearsal } from './support/rehearsal';
 

@@ -3,7 +3,7 @@
  * predecessor with shorter periods could have spent the whole budget, and its replacement is charged for that.
  */
 import { copyFileSync, rmSync } from 'node:fs';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { eventually } from '@secagg/test-support/wait';
 import { NODE, Rehearsal } from './support/rehearsal';
 

@@ -1,6 +1,6 @@
 /** Follows the accounts of a recommended fleet through a restart, a missed round, aborts and a replaced disk. */
 import { rmSync, writeFileSync } from 'node:fs';
-import { getLedgerMarkerPath } from '@secagg/host';
+import { getLedgerMarkerPath } from '@secagg/host/ledger-marker';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 

@@ -2,7 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { type PublishedSignal } from '@secagg/client';
 import { formatLog, type GeneratedCall, generateCalls } from '@secagg/sandbox/generated-log';
-import { DAY_MS, type DisplayedQuantity, findEntry, readDisplayedValue } from '@secagg/schema/internal';
+import { findEntry, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Preview, type PreviewedPair } from '../../apps/cli/src/preview/report';
 import { Fleet } from '../support/fleet';
 

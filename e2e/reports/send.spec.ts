@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { listen } from '@secagg/test-support/ports';
 import { type SendReport } from '../../apps/cli/src/send/report';
 import { Fleet } from '../support/fleet';

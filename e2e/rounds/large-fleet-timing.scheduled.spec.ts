@@ -6,9 +6,12 @@
 import { readFileSync } from 'node:fs';
 import { setImmediate as yieldToEventLoop, setTimeout as pause } from 'node:timers/promises';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { type VerifiedRound, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound, verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RewardObservation } from '@secagg/schema';
-import { HOUR_MS, readProofMessage } from '@secagg/schema/internal';
+import { readProofMessage } from '@secagg/schema/internal/messages/read-proof';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { eventually, forEachConcurrently } from '@secagg/test-support/wait';
 import { type HeldRound } from '@secagg/testbed/held-round';
 import {

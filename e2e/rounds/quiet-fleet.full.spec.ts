@@ -2,15 +2,12 @@
  * Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. Most tests use an
  * interval of six hours, and the last group uses the default schedule.
  */
-import {
-  coordinatorRole,
-  emptyCoordinator,
-  evolveCoordinator,
-  pastRounds,
-  resumeFromBackup,
-} from '@secagg/protocol/internal';
+import { resumeFromBackup } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { coordinatorRole, evolveCoordinator } from '@secagg/protocol/internal/core/coordinator/role';
+import { emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
 import { type FleetPolicy } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { readJson } from '../../apps/cli/src/base/files';
 import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
 import { Fleet } from '../support/fleet';

@@ -1,6 +1,6 @@
 /** Tests the fixture itself: after a skip of the clock, the first period must suit every node. */
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 

@@ -4,7 +4,7 @@
  * gateways, and starts the rounds instead of waiting. The tests must run in order.
  */
 import { type RouterNodeClient } from '@secagg/client';
-import { type ServiceHandle } from '@secagg/host';
+import { type ServiceHandle } from '@secagg/host/service-types';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 

@@ -1,12 +1,15 @@
 /** Runs a round with verified inputs between real coordinator and node processes, and two malicious routers. */
 import { RouterNodeClient } from '@secagg/client';
-import { type Forgery } from '@secagg/crypto/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
-import { buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { findShippedProgram } from '@secagg/fixtures/programs';

@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';

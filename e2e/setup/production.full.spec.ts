@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Overview, type PublishedSignal } from '@secagg/client';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
-import { epochMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { canRunNginx } from '@secagg/testbed/nginx';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { type PublishedSignal } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { freePort } from '@secagg/test-support/ports';
 import { readGuideCommands } from '@secagg/testbed/guide';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';

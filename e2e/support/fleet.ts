@@ -25,8 +25,8 @@ import {
   RouterNodeClient,
   type RouterNodeStatus,
 } from '@secagg/client';
-import { signRead } from '@secagg/protocol/internal';
-import { READ_HEADER } from '@secagg/schema/internal';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { READ_HEADER } from '@secagg/schema/internal/messages/read-proof';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';

@@ -1,6 +1,6 @@
 /** The steps of tests that invite, admit and revoke nodes without running rounds. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
-import { type FleetView, verifyFleet } from '@secagg/protocol/internal';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { unpackEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';

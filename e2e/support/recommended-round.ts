@@ -8,17 +8,15 @@ import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  buildContribution,
-  type Identity,
-  type OpenedRound,
-  publishedResult,
-  screenResult,
-  splitTranscript,
-  verifyAnnouncement,
-  verifyEpoch,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
+import { screenResult } from '@secagg/protocol/internal/local/screen-result';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';

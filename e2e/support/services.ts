@@ -6,7 +6,7 @@
 import { runInThisContext } from 'node:vm';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { type ServiceHandle, type ServiceOptions } from '@secagg/host';
+import { type ServiceHandle, type ServiceOptions } from '@secagg/host/service-types';
 import { Launcher } from '@secagg/fixtures/launcher';
 
 export type App = 'coordinator' | 'router-node';

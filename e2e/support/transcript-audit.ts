@@ -4,7 +4,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
 import { type Fleet } from './fleet';
 
 const SECOND_AUDITOR = resolve(__dirname, '../../tools/testing/second-auditor/audit.mjs');

@@ -1,7 +1,7 @@
 /** Tests the accepted terms in directories that today's `join` and the releases have written. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { readAcceptedTerms } from '@secagg/host';
-import { reliedTermsSchema } from '@secagg/protocol/internal';
+import { readAcceptedTerms } from '@secagg/host/accepted-terms';
+import { reliedTermsSchema } from '@secagg/protocol/internal/policy/weaker-terms';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 import { admit, deployCoordinator, initFleet, joinFleet } from '../support/membership';

@@ -1,7 +1,7 @@
 /** Converts each stored fleet that can no longer run rounds, with the commands that its services advise. */
 import { readFileSync } from 'node:fs';
-import { type Due } from '@secagg/coordinator-api';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { REMOVED_MODES } from '@secagg/testbed/stored-fleets/names';

@@ -2,7 +2,7 @@
 import { copyFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { formatBackupName, parseBackupName } from '@secagg/host';
+import { formatBackupName, parseBackupName } from '@secagg/host/backups/backup-files';
 import { needsLinux } from '@secagg/test-support/platform';
 import { BackupMachine } from '../alerts/support/backup-machine';
 import { type Environment } from '../support/services';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { vectorToBytes } from '@secagg/schema/internal';
+import { vectorToBytes } from '@secagg/schema/internal/layout/vector';
 import { freePort } from '@secagg/test-support/ports';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';

@@ -1,6 +1,6 @@
 /** The crash test of carried totals. Each week has two rounds, and a service crashes in the one that carries. */
 import { type RewardObservation } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { eventually } from '@secagg/test-support/wait';
 import { type HeldRound } from '@secagg/testbed/held-round';
 import { canTrace } from '@secagg/testbed/power/strace';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { type PublishedResult } from '@secagg/protocol';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { freePort } from '@secagg/test-support/ports';
 import { pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, type RoundNode, sendContributions } from '@secagg/testbed/held-round';

@@ -1,5 +1,4 @@
 /** esbuild options for the `secagg` command, which must load only the code that a command line uses. See ADR 329. */
-const { directImports } = require('./bundle-direct-imports.cjs');
 const split = require('./split-bundle.cjs');
 
 /**
@@ -28,5 +27,5 @@ module.exports = {
   // This offsets the disk space that the many small chunks need.
   minifyWhitespace: true,
   lineLimit: 120,
-  plugins: [directImports, partOfUndici, ...split.plugins],
+  plugins: [partOfUndici, ...split.plugins],
 };

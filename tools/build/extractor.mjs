@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { root } from './declarations.mjs';
-import { libraries as published, locateLibrary } from './published-libraries.cjs';
+import { bundledLibraries, libraries as published, locateLibrary } from './published-libraries.cjs';
 
 /**
  * @param directory contains the declarations
@@ -21,7 +21,8 @@ export function configureExtractor(directory, entryPoint, libraries, outputs) {
     typeRoots: [join(root, 'node_modules/@types')],
     paths: {
       ...Object.fromEntries(libraries.map((name) => [`@secagg/${name}`, locate(name, 'index')])),
-      ...Object.fromEntries(published.map((name) => [`@secagg/${name}/internal`, locate(name, 'internal')])),
+      ...Object.fromEntries(published.map((name) => [`@secagg/${name}/internal/*`, locate(name, '*')])),
+      ...Object.fromEntries(bundledLibraries.map((name) => [`@secagg/${name}/*`, locate(name, '*')])),
     },
   };
   return ExtractorConfig.prepare({

@@ -19,7 +19,7 @@ const formatItem = ({ name, labels, kind, help }) =>
 
 async function text() {
   const { createMetrics } = await importSource('libs/metrics/src/index.ts');
-  const { createParentMetrics } = await importSource('libs/metrics/src/internal.ts');
+  const { createParentMetrics } = await importSource('libs/metrics/src/create-metrics.ts');
   const found = new Map();
   const services = {
     coordinator: createMetrics({ app: 'coordinator', processMetrics: false }),

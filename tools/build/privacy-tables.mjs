@@ -6,7 +6,8 @@ const { countRetainedRows, getSampleLimits } = await importSource(
   'apps/router-node/src/store/observations/sample/sample-limits.ts',
 );
 const { epsilonToRho, rhoToEpsilon } = await importSource('libs/dp-noise/src/index.ts');
-const { DEFAULT_ROUND_PLAN, ROWS_PER_NODE } = await importSource('libs/schema/src/internal.ts');
+const { DEFAULT_ROUND_PLAN } = await importSource('libs/schema/src/layout/round-defaults.ts');
+const { ROWS_PER_NODE } = await importSource('libs/schema/src/layout/signed-pairs.ts');
 
 /** The factors on rho from docs/design/privacy-analysis.md, "Quotas", and docs/design/annex.md, "A limit per pair". */
 const FACTORS = {

@@ -2,16 +2,13 @@
  * The lint rule that keeps new rounds from using a directory named `stored-rounds`, which only reads and verifies the
  * data of removed modes. eslint.config.mjs includes it.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import tseslint from 'typescript-eslint';
-import { libraries, locateLibrary } from './published-libraries.cjs';
 
 /** The only files of the product that may import from such a directory. */
 export const readers = [
   {
-    reason: 'The entry points export the readers, and the types of stored results.',
-    files: ['libs/{schema,crypto,dp-noise,protocol}/src/internal.ts', 'libs/protocol/src/index.ts'],
+    reason: 'The entry point exports the types of stored results.',
+    files: ['libs/protocol/src/index.ts'],
   },
   {
     reason: "The auditor and a journal's replay verify every stored announcement, proof and result.",
@@ -44,24 +41,12 @@ export const readers = [
 
 const message = 'only readers of stored data may use stored-rounds (tools/build/stored-rounds-boundary.mjs)';
 
-/** Restricts the names that a library's `internal.ts` exports from its `stored-rounds`. */
-function restrictExports(library) {
-  const file = join(import.meta.dirname, '../..', locateLibrary(library), 'src/internal.ts');
-  if (!existsSync(file)) return [];
-  const lists = [...readFileSync(file, 'utf8').matchAll(/\{([^}]*)\} from '\.\/stored-rounds\//g)];
-  const importNames = lists.flatMap(([, list]) => list.match(/\w+(?=\s*(,|$))/g));
-  return importNames.length > 0 ? [{ name: `@secagg/${library}/internal`, importNames, message }] : [];
-}
-
 export const storedRoundsBoundary = {
   files: ['{apps,libs}/**/src/**/*.{ts,tsx}'],
   ignores: ['**/*.spec.ts', '**/stored-rounds/**', 'libs/support/**', ...readers.flatMap(({ files }) => files)],
   // The rule runs under a second name, because its options would otherwise replace those of the other import rules.
   plugins: { stored: tseslint.plugin },
   rules: {
-    'stored/no-restricted-imports': [
-      'error',
-      { paths: libraries.flatMap(restrictExports), patterns: [{ regex: '/stored-rounds/', message }] },
-    ],
+    'stored/no-restricted-imports': ['error', { patterns: [{ regex: '/stored-rounds/', message }] }],
   },
 };

@@ -1,4 +1,5 @@
-import { describeRemovedUsage, rejectLongDashes } from '@secagg/host';
+import { describeRemovedUsage } from '@secagg/host/settings/retired';
+import { rejectLongDashes } from '@secagg/host/settings/text-value';
 import { type Command, CommanderError, type Option } from 'commander';
 import { PrintingCommand } from './commands/command';
 import { addGroupedCommands, connectOutput, createRoot } from './commands/help';

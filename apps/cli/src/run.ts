@@ -1,4 +1,4 @@
-import { tolerateClosedOutput } from '@secagg/host';
+import { tolerateClosedOutput } from '@secagg/host/closed-output';
 import { type Output, sanitiseOutput } from './base/output';
 import { isOverviewRequest, printOverview } from './commands/help';
 import { type Selection } from './target/selection';

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type Recommendation } from '@secagg/comparison';
+import { type Recommendation } from '@secagg/comparison/report-schema';
 import {
   createCompletion,
   createPayload,

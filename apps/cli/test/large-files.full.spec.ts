@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MAX_FILE_BYTES } from '@secagg/host';
-import { fleetDocumentsMessage } from '@secagg/schema/internal';
+import { MAX_FILE_BYTES } from '@secagg/host/limited-read';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
 import { needsPosix } from '@secagg/test-support/platform';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { json, secagg } from './support/secagg';

@@ -74,6 +74,8 @@ describe('secagg status', () => {
       'undici/lib/dispatcher/pool.js',
     ]);
     expect(listMatches(sources, /protobufjs|post-quantum|gateway-formats|src\/(installer|preview)/)).toEqual([]);
+    // An import of a value from the protocol's index would load its classes too.
+    expect(listMatches(sources, /protocol\/src\/local\/aggregator-.*/)).toEqual([]);
   });
 
   it('can open a tunnel with that part', async () => {

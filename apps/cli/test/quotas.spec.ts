@@ -1,5 +1,5 @@
 /** Tests the option `--quotas` in a fleet's policy, without a running coordinator. */
-import { findPairQuota } from '@secagg/schema/internal';
+import { findPairQuota } from '@secagg/schema/internal/layout/signed-pairs';
 import { chooseLocalLimits } from '../src/local-fleet/options';
 import { useOfflineFleets } from './support/offline-fleet';
 

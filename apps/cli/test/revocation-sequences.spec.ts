@@ -6,8 +6,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type FleetDocuments, hex } from '@secagg/protocol/internal';
-import { rosterMessage } from '@secagg/schema/internal';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { listUnrevoked } from '../src/authority/signing/documents';
 import { type Applicant, AuthorityCopy } from './support/authority-copy';

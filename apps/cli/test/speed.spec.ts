@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describeGuarantee, summariseGuarantee } from '@secagg/protocol/internal';
+import { describeGuarantee, summariseGuarantee } from '@secagg/protocol/internal/policy/describe-guarantee';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { readGuaranteeSettings } from '../src/joining/privacy-consent';
 import { json, secagg } from './support/secagg';

@@ -2,7 +2,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { ConfigError, type Environment, readSettings } from '@secagg/host';
+import { ConfigError, type Environment, readSettings } from '@secagg/host/settings/read-settings';
 import { configSchema } from './config';
 
 const readConfig = (environment: Environment) => readSettings(configSchema, environment).config;

@@ -5,4 +5,4 @@
  * - `received:<operation>`, when a request has arrived but has not been processed
  * - `before-reply:<operation>` and `after-reply:<operation>`, for every HTTP operation
  */
-export { type Failpoint, failpoint } from '@secagg/host';
+export { type Failpoint, failpoint } from '@secagg/host/failpoint';

@@ -1,5 +1,5 @@
 /** The coordinator's API for code in the same process. This file is part of the package's published declarations. */
-import { type ServiceHandle, type Settings } from '@secagg/host';
+import { type ServiceHandle, type Settings } from '@secagg/host/service-types';
 import { type CoordinatorSettings } from './config';
 
 /** A running coordinator. */

@@ -10,16 +10,27 @@ let reload = (): void => void (isReloadPending = true);
 process.on('SIGHUP', () => reload());
 
 async function main(): Promise<void> {
-  const [host, { configSchema }, { checkStart, listUnconvertedClusters }, { startCoordinator }] = await Promise.all([
-    import('@secagg/host'),
+  const [
+    { collectGarbage, collectRegularly },
+    { recordDatabase },
+    { runService },
+    { ConfigError },
+    { configSchema },
+    { checkStart, listUnconvertedClusters },
+    { startCoordinator },
+  ] = await Promise.all([
+    import('@secagg/host/collect-garbage'),
+    import('@secagg/host/database-record'),
+    import('@secagg/host/run-service'),
+    import('@secagg/host/settings/read-settings'),
     import('./config'),
     import('./startup/key-files'),
     import('./service'),
   ]);
-  void host.collectRegularly(host.collectGarbage);
+  void collectRegularly(collectGarbage);
   // The configuration is read after this point, so an earlier signal needs no reload.
   isReloadPending = false;
-  await host.runService(
+  await runService(
     {
       name: 'coordinator',
       description: 'Coordinates rounds of secure aggregation.',
@@ -30,13 +41,13 @@ async function main(): Promise<void> {
       start: async (owner) => {
         const coordinator = await startCoordinator(owner);
         try {
-          host.recordDatabase(owner.config, process.env);
+          recordDatabase(owner.config, process.env);
         } catch (error) {
           owner.logger.error({ error }, 'cannot record the database, so daily backups will fail until a restart');
         }
         reload = () =>
           void coordinator.reload().catch((error: unknown) => {
-            if (!(error instanceof host.ConfigError)) return owner.exit(error);
+            if (!(error instanceof ConfigError)) return owner.exit(error);
             owner.logger.error(
               { detail: error.message },
               'the configuration was rejected; the previous configuration remains active',

@@ -1,7 +1,7 @@
 /**
  * Fixed limits on what the coordinator retains. The soak test injects smaller values (docs/contributing/fault-testing.md).
  */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 /** The lowest permitted value of the `recordRetentionMs` setting. */
 export const MIN_RECORD_RETENTION_MS = DAY_MS;

@@ -1,15 +1,15 @@
 /** Assembles the coordinator from the subsystems in `startup`. Its parts start in order and stop in reverse order. */
+import { registration } from '@secagg/host/parts';
+import { type Settings } from '@secagg/host/service-types';
 import {
   type HostOptions,
   type OpenedService,
   ProcessContext,
-  registration,
   type ServiceContext,
-  type Settings,
   startService,
-  startTraces,
-} from '@secagg/host';
-import { epochInForce } from '@secagg/protocol/internal';
+} from '@secagg/host/start-service';
+import { startTraces } from '@secagg/host/traces';
+import { epochInForce } from '@secagg/protocol/internal/core/coordinator/epochs';
 import { type Config, configSchema, type CoordinatorSettings } from './config';
 import { persistContacts } from './fleet/contacts';
 import { type Coordinator } from './handle';

@@ -2,19 +2,16 @@
  * The coordinator's journal and store, on either SQLite or PostgreSQL. Opening a backend initialises an empty journal,
  * recovers a journal that was restored from a backup, and then replays it.
  */
-import { type Condition } from '@secagg/conditions';
-import { type BackgroundTasks, ConfigError, type Part } from '@secagg/host';
-import { type Changes } from '@secagg/http';
-import {
-  type CoordinatorEvent,
-  coordinatorRole,
-  type CoordinatorState,
-  type FleetDocuments,
-  type FleetView,
-  ofRoundKey,
-  updateFleet,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Part } from '@secagg/host/parts';
+import { ConfigError } from '@secagg/host/settings/read-settings';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { type Changes } from '@secagg/http/changes';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type TriggeredCluster } from './cluster-config';

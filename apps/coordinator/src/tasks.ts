@@ -1,5 +1,5 @@
 /** Describes each background task of the coordinator, for the condition that reports its failure. */
-import { type Task } from '@secagg/host';
+import { type Task } from '@secagg/host/tasks/task-conditions';
 
 export const TASKS = {
   roundStart: { name: 'round_start', impact: 'scheduled rounds do not start' },

@@ -1,5 +1,5 @@
 /** Tests clusters of reward signals whose plan or policy is from before `secagg fleet upgrade`. */
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, keys } from './support/fleet';
 import { operatorRequest } from './support/parties';

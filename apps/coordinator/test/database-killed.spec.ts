@@ -2,7 +2,8 @@
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
-import { roundConfigMessage, type WorkItem } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
-import { toStartupFault } from '@secagg/host';
+import { toStartupFault } from '@secagg/host/faults';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { pino } from 'pino';

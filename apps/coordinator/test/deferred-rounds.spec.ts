@@ -1,6 +1,6 @@
 /** Tests over HTTP how a round in which every key is withheld affects the schedule and the served result. */
 import { type OpenRound } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';

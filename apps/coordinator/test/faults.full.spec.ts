@@ -8,7 +8,7 @@ import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, writeFileSy
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { atRest } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { type SpawnOptions } from '@secagg/fixtures/logged-process';
 import { type OpenRound } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';

@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { signFreshness } from '@secagg/protocol/internal';
+import { signFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
-import { freshnessProofMessage } from '@secagg/schema/internal';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';

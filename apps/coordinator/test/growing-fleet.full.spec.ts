@@ -1,8 +1,10 @@
 /** Tests the size and the deadline of rounds in a fleet that has outgrown its first configuration. */
 import { rmSync } from 'node:fs';
-import { type Due } from '@secagg/coordinator-api';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { createSignedLayout, roundConfigMessage, type RoundOverrides } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type RoundOverrides } from '@secagg/schema/internal/messages/operator';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';

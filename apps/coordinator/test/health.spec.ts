@@ -1,11 +1,11 @@
 /** Stops a fleet in several ways, checks that the overview and the paging metric agree, and follows each remedy. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Overview } from '@secagg/coordinator-api';
+import { type Overview } from '@secagg/coordinator-api/coordinator/replies';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type PolicyPreset } from '@secagg/fixtures/policy-presets';
-import { systemRandom } from '@secagg/host';
+import { systemRandom } from '@secagg/host/identity-file';
 import { type OpenRound } from '@secagg/schema';
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { until } from '@secagg/test-support/wait';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';

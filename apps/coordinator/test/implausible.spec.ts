@@ -2,8 +2,8 @@
  * Tests rounds whose sums honest routers could not have produced. They must finish and be reported as implausible. The
  * fleets have no proofs, which would exclude the contributions that cause such sums.
  */
-import { type VerifiedRound } from '@secagg/protocol/internal';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest, buildVector } from './support/parties';

@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { importBackup } from '../src/import-backup';

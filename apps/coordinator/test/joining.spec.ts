@@ -1,5 +1,5 @@
 /** Tests what the coordinator logs while a new fleet lacks nodes. */
-import { JOINING_MS } from '@secagg/host';
+import { JOINING_MS } from '@secagg/host/logs';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';

@@ -2,7 +2,7 @@
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
 import { type OpenRound, SecaggError } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';

@@ -1,8 +1,9 @@
 /** Kills the coordinator at each crash point of the first two openings, and expects the same round to finish. */
 import { rmSync } from 'node:fs';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
 import { type JournalLog } from '../src/store/journal-log';

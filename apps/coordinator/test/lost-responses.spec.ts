@@ -1,8 +1,9 @@
 /** Drops HTTP responses to check that retried requests are idempotent. */
 import { writeFileSync } from 'node:fs';
-import { CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { epochMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';

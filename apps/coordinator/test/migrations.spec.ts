@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { encodeCanonical } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { Database, whenUnlocked } from '@secagg/journal/sqlite';
 import { type Kysely, sql } from 'kysely';
 import { kyselyOn, openPool } from '../src/replicas/connect';

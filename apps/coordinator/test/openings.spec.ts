@@ -1,11 +1,14 @@
 /** Tests the three openings of a round across restarts, and on two replicas. */
 import { rmSync } from 'node:fs';
-import { CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { auditTranscript } from '@secagg/protocol';
-import { type Identity, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
-import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

@@ -1,5 +1,5 @@
 /** Tests what the overview and the budget report in unusual situations. */
-import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
+import { type ClusterBudget, type Overview } from '@secagg/coordinator-api/coordinator/replies';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

@@ -1,6 +1,6 @@
 /** Compares round metrics with the test's own counts, across clusters of different sizes and failed rounds. */
 import { createClusterHash, SecaggError } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

@@ -1,6 +1,6 @@
 /** A restored coordinator rejects the operator requests whose nonces it has lost, whatever its clock showed then. */
 import { type Signed } from '@secagg/schema';
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { openSqlite } from '../src/store/sqlite';
 import { CoordinatorFleet } from './support/fleet';
 import { operatorRequest } from './support/parties';

@@ -7,13 +7,14 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
-import { type CoordinatorClient } from '@secagg/coordinator-api';
+import { type CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { auditTranscript } from '@secagg/protocol';
-import { headerHash } from '@secagg/protocol/internal';
+import { headerHash } from '@secagg/protocol/internal/core/round/decision';
 import { type Bytes, type OpenRound, SecaggError, type Signed } from '@secagg/schema';
-import { createSignedLayout, headerMessage, receiptMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { headerMessage, receiptMessage, roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';

@@ -1,5 +1,6 @@
 /** Tests that a round's metrics count the routers in its sum, and not those that the committee has excluded. */
-import { buildContribution, checkRound } from '@secagg/protocol/internal';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';

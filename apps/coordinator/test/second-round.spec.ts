@@ -1,5 +1,5 @@
 /** Tests over HTTP that a cluster has only one open round, unless the operator's signed request sets `force`. */
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';

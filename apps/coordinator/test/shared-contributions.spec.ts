@@ -2,21 +2,22 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { Changes } from '@secagg/http';
+import { Changes } from '@secagg/http/changes';
+import { tickRound } from '@secagg/protocol/internal/core/coordinator/decide-round';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
 import {
   checkContribution,
-  contribute,
-  type CoordinatorEvent,
-  emptyRouter,
-  LocalFleet,
-  type LocalRouter,
   receiveContribution,
-  roundOf,
-  startEpoch,
-  tickRound,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/coordinator/receive-contribution';
+import { type CoordinatorEvent, roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { contribute } from '@secagg/protocol/internal/core/router/contribute';
+import { emptyRouter } from '@secagg/protocol/internal/core/router/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type Bytes, SecaggError, type Signed } from '@secagg/schema';
-import { defaultFields, encodeCanonical, receiptMessage } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { receiptMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';

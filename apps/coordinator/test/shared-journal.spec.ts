@@ -1,15 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
-import { Changes } from '@secagg/http';
-import {
-  acceptedContribution,
-  type CoordinatorEvent,
-  LocalFleet,
-  signRoster,
-  startEpoch,
-  updateFleet,
-} from '@secagg/protocol/internal';
+import { Changes } from '@secagg/http/changes';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { acceptedContribution } from '@secagg/protocol/internal/core/coordinator/round-helpers';
+import { type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
+import { signRoster } from '@secagg/protocol/internal/core/fleet/authority';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import pg from 'pg';
 import { pino } from 'pino';

@@ -1,9 +1,10 @@
 /** Tests what a signed read binds, how parties recover their access, and whose polls are recorded. */
 import { createServer, request as forward } from 'node:http';
-import { type ClusterRouters, CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { type ClusterRouters } from '@secagg/coordinator-api/coordinator/replies';
 import { generateIdentityKey } from '@secagg/crypto';
-import { systemRandom } from '@secagg/host';
-import { type ReaderKeys, signRead } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { type ReaderKeys, signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
 import { createClusterHash } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';

@@ -2,7 +2,9 @@
 import { chmodSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
-import { type HostFault, readSettings, runConfigCheck, toStartupFault } from '@secagg/host';
+import { type HostFault, toStartupFault } from '@secagg/host/faults';
+import { runConfigCheck } from '@secagg/host/run-service';
+import { readSettings } from '@secagg/host/settings/read-settings';
 import { random } from '@secagg/test-support/random';
 import pg from 'pg';
 import { pino } from 'pino';

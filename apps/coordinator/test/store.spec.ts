@@ -1,6 +1,6 @@
 /** Tests the round store and the journal on both databases. See postgres-store.spec.ts for the replica features. */
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
-import { type RoundParticipation } from '@secagg/coordinator-api';
+import { type RoundParticipation } from '@secagg/coordinator-api/coordinator/round-details';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';

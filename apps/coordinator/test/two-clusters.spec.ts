@@ -1,6 +1,6 @@
 /** Tests that round and budget metrics are labelled by cluster. */
 import { createClusterHash } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

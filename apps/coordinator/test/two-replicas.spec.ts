@@ -1,8 +1,11 @@
 /** Tests that a change made through one replica is immediately visible at the other. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { verifyDecisionProof, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
 import { type OpenRound, SecaggError } from '@secagg/schema';
-import { decisionProofMessage, roundConfigMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { request } from 'undici';

@@ -1,12 +1,12 @@
-import { readOwnKeys } from '@secagg/host';
+import { readOwnKeys } from '@secagg/host/identity-file';
 import { isWiped } from '@secagg/test-support/memory';
 import { pino } from 'pino';
 import { startCoordinator } from '../src/service';
 import { RoundStore } from '../src/store/round-store';
 import { CoordinatorFleet } from './support/fleet';
 
-jest.mock('@secagg/host', () => {
-  const actual = jest.requireActual<{ readOwnKeys: typeof readOwnKeys }>('@secagg/host');
+jest.mock('@secagg/host/identity-file', () => {
+  const actual = jest.requireActual<{ readOwnKeys: typeof readOwnKeys }>('@secagg/host/identity-file');
   return { ...actual, readOwnKeys: jest.fn(actual.readOwnKeys) };
 });
 const isStoreKeyWiped = (): boolean => isWiped(jest.mocked(readOwnKeys).mock.results.at(-1)!.value.storeKey.bytes);

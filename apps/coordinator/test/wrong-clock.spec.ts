@@ -1,7 +1,7 @@
 /** The coordinator compares its clock with the times in the nodes' signed reads. */
-import { CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { READ_HEADER } from '@secagg/schema/internal';
+import { READ_HEADER } from '@secagg/schema/internal/messages/read-proof';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 

@@ -1,7 +1,7 @@
 /**
  * The entry point of `import 'secagg'`. Each service is loaded on first use, from the same bundle as its executable.
  */
-import { type ServiceOptions, type Settings } from '@secagg/host';
+import { type ServiceOptions, type Settings } from '@secagg/host/service-types';
 import { type CoordinatorSettings } from '../../coordinator/src/config';
 import { type Coordinator } from '../../coordinator/src/handle';
 import { type RouterNodeSettings } from '../../router-node/src/config';

@@ -2,16 +2,15 @@
  * Generates plain TypeScript declarations from the schemas that the handles use, so that the published declarations
  * need no other package. If a handle uses another schema's type, add it to the list below.
  */
-import {
-  requestRankAnswerSchema,
-  requestRankSchema,
-  routerNodeStatusSchema,
-  vectorRoundSchema,
-  vectorSubmissionSchema,
-} from '@secagg/client/internal';
-import { publishedSignalSchema, signalReceiptSchema } from '@secagg/coordinator-api';
+import { requestRankAnswerSchema, requestRankSchema } from '@secagg/client/internal/router-node/replies';
+import { routerNodeStatusSchema } from '@secagg/client/internal/router-node/status';
+import { vectorRoundSchema, vectorSubmissionSchema } from '@secagg/client/internal/router-node/vectors';
+import { publishedSignalSchema } from '@secagg/coordinator-api/published-signal';
+import { signalReceiptSchema } from '@secagg/coordinator-api/signal-status';
 import { RewardObservation } from '@secagg/schema';
-import { createRequestSignalSchema, ingestAnswerSchema, MAX_LAYOUT_KEYS } from '@secagg/schema/internal';
+import { ingestAnswerSchema } from '@secagg/schema/internal/ingest-answer';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { createRequestSignalSchema } from '@secagg/schema/internal/signal/request-signal';
 import * as z from 'zod';
 import { configSchema as coordinatorSchema } from '../../coordinator/src/config';
 import { configSchema as nodeSchema } from '../../router-node/src/config';

@@ -2,11 +2,16 @@
  * Follows one cohort's rounds and stores those that verify. The cohort's coordinator is not trusted: a false response
  * can only cause a round to be omitted, which the coordinator could achieve anyway.
  */
-import { backoffDelay, type CoordinatorClient, pause, waitAfter } from '@secagg/coordinator-api';
-import { failureFields } from '@secagg/host';
-import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol/internal';
+import { type CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { backoffDelay, pause, waitAfter } from '@secagg/coordinator-api/http/backoff';
+import { failureFields } from '@secagg/host/logs';
+import { observeAttested } from '@secagg/protocol/internal/accountability/proofs/observed-outcome';
+import { clusterPolicy, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
 import { type AttestedOutcome, type RoundPhase, SecaggError } from '@secagg/schema';
-import { isFinalPhase, isReadDenied, roundConfigMessage } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type Logger } from 'pino';
 import { type CohortConfig } from './config';
 import { type NewestRound, type ParentStore } from './store';

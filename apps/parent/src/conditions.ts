@@ -1,7 +1,8 @@
 /** The conditions of a parent, which its `/readyz` reports. */
-import { type Condition, defineCondition, formatAction, renderCondition } from '@secagg/conditions';
-import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema/internal';
+import { type Condition, defineCondition } from '@secagg/conditions/condition';
+import { formatAction, renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 
 export const storeUnwritable = defineCondition({
   reason: 'store_unwritable',

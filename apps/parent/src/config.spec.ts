@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readSettings } from '@secagg/host';
+import { readSettings } from '@secagg/host/settings/read-settings';
 import { configSchema } from './config';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-parent-config-'));

@@ -1,30 +1,19 @@
 /** The parent's HTTP operations. */
-import { type ParentCohorts, parentCohortsSchema } from '@secagg/coordinator-api';
-import { type BackgroundTasks } from '@secagg/host';
-import {
-  cbor,
-  defineOperation,
-  getHealth,
-  getMetrics,
-  getOpenApi,
-  getReadiness,
-  getStoreReadiness,
-  hideDetails,
-  integerText,
-  json,
-  jsonReply,
-  type Logins,
-  messageReply,
-  noContent,
-  type Operation,
-  describeReply,
-  roundParameters,
-  signedCbor,
-} from '@secagg/http';
-import { type ParentMetrics } from '@secagg/metrics/internal';
-import { type Identity, signTotal } from '@secagg/protocol/internal';
+import { type ParentCohorts, parentCohortsSchema } from '@secagg/coordinator-api/parent/parent-client';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { cbor, json, describeReply, signedCbor } from '@secagg/http/content';
+import { type Logins } from '@secagg/http/logins';
+import { getOpenApi } from '@secagg/http/openapi';
+import { defineOperation, jsonReply, messageReply, noContent, type Operation } from '@secagg/http/operation';
+import { integerText, roundParameters } from '@secagg/http/parameters';
+import { getHealth, getMetrics, getReadiness, getStoreReadiness, hideDetails } from '@secagg/http/probes';
+import { type ParentMetrics } from '@secagg/metrics/internal/create-metrics';
+import { signTotal } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError, type Signed } from '@secagg/schema';
-import { cohortRoundMessage, fleetId, type NotReady, signedMessage, totalMessage } from '@secagg/schema/internal';
+import { fleetId, signedMessage } from '@secagg/schema/internal/messages/fields';
+import { cohortRoundMessage, totalMessage } from '@secagg/schema/internal/messages/total';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import { LRUCache } from 'lru-cache';
 import { type Cohort } from './cohort';
 import { cohortLeftOut, storeUnwritable, toNotReady } from './conditions';

@@ -6,27 +6,22 @@
  * its connections.
  */
 import { join } from 'node:path';
-import { CoordinatorClient, pause } from '@secagg/coordinator-api';
-import {
-  createDataDirectory,
-  hashToken,
-  type HostOptions,
-  loops,
-  type OnSignal,
-  type ProcessContext,
-  readIdentityFile,
-  readStoredState,
-  readTokenFile,
-  runService,
-  type ServiceContext,
-  settingName,
-  type Settings,
-  startService,
-  readCoordinatorTrust,
-} from '@secagg/host';
-import { httpServers, Logins } from '@secagg/http';
-import { createParentMetrics } from '@secagg/metrics/internal';
-import { findTermsConflict } from '@secagg/protocol/internal';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { readStoredState } from '@secagg/host/faults';
+import { readIdentityFile } from '@secagg/host/identity-file';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
+import { createDataDirectory, readTokenFile } from '@secagg/host/key-file';
+import { loops } from '@secagg/host/parts';
+import { hashToken } from '@secagg/host/public-files';
+import { type OnSignal, runService } from '@secagg/host/run-service';
+import { type Settings } from '@secagg/host/service-types';
+import { settingName } from '@secagg/host/settings/setting';
+import { type HostOptions, type ProcessContext, type ServiceContext, startService } from '@secagg/host/start-service';
+import { Logins } from '@secagg/http/logins';
+import { httpServers } from '@secagg/http/servers';
+import { createParentMetrics } from '@secagg/metrics/internal/create-metrics';
+import { findTermsConflict } from '@secagg/protocol/internal/cohorts/cohort-sums';
 import { type SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';
 import { type Config, configSchema } from './config';

@@ -4,11 +4,14 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { isDiskFault } from '@secagg/host';
+import { isDiskFault } from '@secagg/host/faults';
 import { Database, type Migration, type SqlValue } from '@secagg/journal/sqlite';
-import { addUp, catalogueOf, largestOf, type OpenedSums, sumsOfRound } from '@secagg/protocol/internal';
+import { addUp, catalogueOf, largestOf, sumsOfRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
 import { type AttestedOutcome, type CohortRound, SecaggError } from '@secagg/schema';
-import { attestedOutcomeMessage, type CohortSums, cohortSumsMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { type CohortSums, cohortSumsMessage } from '@secagg/schema/internal/messages/total';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
 
 const migrations: readonly Migration[] = [
   {

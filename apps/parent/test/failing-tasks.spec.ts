@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ParentClient } from '@secagg/coordinator-api';
+import { ParentClient } from '@secagg/coordinator-api/parent/parent-client';
 import { speedUpFailures } from '@secagg/fixtures/tasks';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';

@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ParentClient } from '@secagg/coordinator-api';
+import { ParentClient } from '@secagg/coordinator-api/parent/parent-client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { ServiceProcess } from '@secagg/fixtures/processes';
-import { openTotal } from '@secagg/protocol/internal';
+import { openTotal } from '@secagg/protocol/internal/cohorts/cohort-sums';
 import { listen } from '@secagg/test-support/ports';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { addUp, sumsOfRound } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { addUp, sumsOfRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ParentClient } from '@secagg/coordinator-api';
-import { DAY_MS } from '@secagg/schema/internal';
+import { ParentClient } from '@secagg/coordinator-api/parent/parent-client';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';

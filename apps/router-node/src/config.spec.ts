@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ConfigError } from '@secagg/host';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 import { readConfig } from '../test/support/read-config';
 import { named } from './config';
 import { observationSettings } from './worker/messages';

@@ -14,7 +14,7 @@
  * - received:, before-reply: and after-reply:<operation>, for every operation of the node's own API.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { failpoint } from '@secagg/host';
+import { failpoint } from '@secagg/host/failpoint';
 
 /** Maps the last path segment of each POST request to the coordinator to its failpoint name. */
 const posted: Readonly<Record<string, string>> = {

@@ -9,7 +9,7 @@ import {
   type VectorRound,
   type VectorSubmission,
 } from '@secagg/client';
-import { type ServiceHandle } from '@secagg/host';
+import { type ServiceHandle } from '@secagg/host/service-types';
 import { type RequestSignal, type RewardObservation } from '@secagg/schema';
 
 /** A quality score for a request that is reported separately. */

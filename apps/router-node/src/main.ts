@@ -9,14 +9,16 @@ process.on('SIGHUP', () => undefined);
 
 async function main(): Promise<void> {
   const [
-    host,
+    { collectGarbage, collectRegularly },
+    { runService },
     { configSchema },
     { enableSendFailpoints },
     { readStartFiles },
     { startRouterNode, STOP_GRACE_MS },
     volume,
   ] = await Promise.all([
-    import('@secagg/host'),
+    import('@secagg/host/collect-garbage'),
+    import('@secagg/host/run-service'),
     import('./config'),
     import('./failpoint'),
     import('./secrets/key-files'),
@@ -24,8 +26,8 @@ async function main(): Promise<void> {
     import('./startup/volume'),
   ]);
   enableSendFailpoints(process.env);
-  void host.collectRegularly(host.collectGarbage);
-  await host.runService(
+  void collectRegularly(collectGarbage);
+  await runService(
     {
       name: 'router-node',
       description: 'Takes part in secure aggregation rounds on behalf of one gateway, and serves on the committee.',
@@ -33,7 +35,7 @@ async function main(): Promise<void> {
       variables: [volume.INVITATION_VARIABLE],
       prepare: volume.prepareVolume,
       check: readStartFiles,
-      start: (owner) => startRouterNode(owner, { collectGarbage: host.collectGarbage }),
+      start: (owner) => startRouterNode(owner, { collectGarbage }),
       graceMs: () => STOP_GRACE_MS,
     },
     (handler) => void (stop = handler),

@@ -2,17 +2,17 @@
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
-import {
-  type BackgroundTasks,
-  type Environment,
-  ReceivedCertificates,
-  type ServiceContext,
-  systemRandom,
-  type Traces,
-  readCoordinatorTrust,
-} from '@secagg/host';
+import { systemRandom } from '@secagg/host/identity-file';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { type ServiceContext } from '@secagg/host/start-service';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { ReceivedCertificates } from '@secagg/host/tls/tls-expiry';
+import { type Traces } from '@secagg/host/traces';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
-import { type Identity, type RouterContext, signRead } from '@secagg/protocol/internal';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { type RouterContext } from '@secagg/protocol/internal/core/router/state';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type RandomBytes } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config } from './config';

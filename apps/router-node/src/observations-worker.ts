@@ -11,7 +11,9 @@
  */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { collectGarbage, collectRegularly, enableFailpoints, serveStore } from '@secagg/host';
+import { collectGarbage, collectRegularly } from '@secagg/host/collect-garbage';
+import { enableFailpoints } from '@secagg/host/failpoint';
+import { serveStore } from '@secagg/host/threads/store-thread';
 import { openFeatures } from './features/worker';
 import { type ObservationStoreOptions } from './worker/messages';
 import { openObservationStore } from './worker/observation-store';

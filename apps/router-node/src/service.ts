@@ -1,19 +1,18 @@
 /** Assembles the node from the subsystems in `startup`. Its parts start in order and stop in reverse order. */
 import { setFlagsFromString } from 'node:v8';
-import { parseServiceUrl } from '@secagg/coordinator-api';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { wipeStoreKey } from '@secagg/host/identity-file';
+import { loops, registration } from '@secagg/host/parts';
+import { type Settings } from '@secagg/host/service-types';
 import {
   type HostOptions,
-  limitYoungGeneration,
-  loops,
   type OpenedService,
   type ProcessContext,
-  registration,
   type ServiceContext,
-  type Settings,
   startService,
-  startTraces,
-  wipeStoreKey,
-} from '@secagg/host';
+} from '@secagg/host/start-service';
+import { startTraces } from '@secagg/host/traces';
+import { limitYoungGeneration } from '@secagg/host/young-generation';
 import { type Config, configSchema, type RouterNodeSettings } from './config';
 import { startFeatures } from './features/main';
 import { type RouterNode } from './handle';

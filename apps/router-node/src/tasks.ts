@@ -1,5 +1,5 @@
 /** Describes each background task of the node's core, for the condition that reports its failure. */
-import { type Task } from '@secagg/host';
+import { type Task } from '@secagg/host/tasks/task-conditions';
 
 const CHECK_COORDINATOR = "check the proxies between this node and the coordinator, and the coordinator's status";
 

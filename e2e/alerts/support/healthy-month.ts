@@ -5,7 +5,7 @@
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { BackupMachine } from './backup-machine';
 import { MonitoredFleet } from './monitored-fleet';

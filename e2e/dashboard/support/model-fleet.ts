@@ -1,7 +1,7 @@
 /** A recommended fleet whose rounds are six hours apart, with seeded traffic for models that change over time. */
 import { type BrowserContext } from 'playwright-core';
 import { type RewardObservation } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { formatPageLink } from '../../../apps/cli/src/node/page-link';

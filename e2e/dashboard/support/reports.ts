@@ -1,6 +1,7 @@
 /** Regression reports of simulated fleets, computed with the product's noise and rule. */
 import { type PublishedSignal } from '@secagg/client';
-import { buildPairHistory, serveSignal } from '@secagg/coordinator-api';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import {
   createLayout,
   createSignedRoundLayout,
@@ -9,11 +10,13 @@ import {
   sumRows,
 } from '@secagg/fixtures/noisy-round';
 import { createRoundSimulator } from '@secagg/fixtures/uneven-rounds';
-import { buildRegressionReport, summariseRound } from '@secagg/regressions';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { summariseRound } from '@secagg/regressions/summary';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, createSignals, type Traffic } from '@secagg/sandbox/regressions/traffic';
-import { DAY_MS, DEFAULT_TASKS } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 const ACCURACY = { 'atlas-pro': 0.9, 'atlas-mini': 0.78, 'open-70b': 0.84, 'open-8b': 0.68 };
 

@@ -7,12 +7,12 @@ import { type ClusterBudget, type Overview, type PublishedSignal, type WaitingEn
 import {
   type ClusterRouters,
   type ListedRound,
-  type PairHistory,
-  type RoundDetails,
   type RoundList,
   type Trends,
-} from '@secagg/coordinator-api';
-import { type Session } from '@secagg/http';
+} from '@secagg/coordinator-api/coordinator/replies';
+import { type RoundDetails } from '@secagg/coordinator-api/coordinator/round-details';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type Session } from '@secagg/http/logins';
 import { type ClusterHash } from '@secagg/schema';
 import { simulateSparseFleet } from './reports';
 

@@ -18,7 +18,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { epochMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../../apps/cli/test/support/secagg';
 import { Fleet } from '../../support/fleet';

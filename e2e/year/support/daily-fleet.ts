@@ -1,7 +1,8 @@
 /** Runs a fleet with the recommended terms one day at a time, and compares its results with the reported requests. */
 import { type PublishedSignal } from '@secagg/client';
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
-import { DAY_MS, findEntry } from '@secagg/schema/internal';
+import { findEntry } from '@secagg/schema/internal/layout/displayed-values';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type HeldRound } from '@secagg/testbed/held-round';
 import { Fleet } from '../../support/fleet';
 

@@ -1,5 +1,5 @@
 /** Finds the tables that still grow at the end of a year. */
-import { RETAINED_ROUNDS } from '@secagg/regressions';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { type Sample } from './long-run';
 import { type TableUsage } from './storage-usage';
 

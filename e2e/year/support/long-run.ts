@@ -1,5 +1,5 @@
 /** The tests that the short and the full version of the year have in common. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Database } from './databases';
 import { LongRunningFleet, NODES } from './long-running-fleet';
 import { type StorageUsage } from './storage-usage';

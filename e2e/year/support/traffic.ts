@@ -1,6 +1,6 @@
 /** Sends traffic that differs from round to round, and checks each published result against it. */
 import { type RouterNodeClient } from '@secagg/client';
-import { findEntry } from '@secagg/schema/internal';
+import { findEntry } from '@secagg/schema/internal/layout/displayed-values';
 import { MODEL, NODES } from './long-running-fleet';
 
 /** The noise exceeds this many standard errors in two of a billion values. */

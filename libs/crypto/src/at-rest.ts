@@ -1,6 +1,6 @@
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { type PartyId, type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkBytes, drawBytes } from '@secagg/schema/internal';
+import { checkBytes, drawBytes } from '@secagg/schema/internal/bytes';
 import { domainMessage } from './transcript/hashing';
 import { preferLibsodium, type Libsodium } from './libsodium';
 import { loadWasmCipherOnce, type XChaCha20Poly1305 } from './libsodium-wasm';

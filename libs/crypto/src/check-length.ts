@@ -1,5 +1,5 @@
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 
 /** Throws a SecaggError with this code unless `bytes` has the expected length. `name` describes the bytes. */
 export function checkLength(

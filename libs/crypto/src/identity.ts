@@ -1,6 +1,6 @@
 import { createPublicKey, hash, sign, verify } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkBytes, checkObject, drawBytes } from '@secagg/schema/internal';
+import { checkBytes, checkObject, drawBytes } from '@secagg/schema/internal/bytes';
 import { domainMessage } from './transcript/hashing';
 import { boundedCache } from './bounded-cache';
 import { preferLibsodium, type Libsodium } from './libsodium';

@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { checkBytes, createTypeError } from '@secagg/schema/internal';
+import { checkBytes, createTypeError } from '@secagg/schema/internal/bytes';
 
 /**
  * Handling of secrets in memory. V8 stores small typed arrays on its heap, and copies them whenever it moves them or

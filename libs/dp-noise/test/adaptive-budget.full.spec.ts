@@ -1,17 +1,10 @@
 /** Checks the privacy filter over 10,000 rounds, each planned from the budget that the earlier rounds left. */
 import { planNoise, rhoToBudgetUnits, epsilonToRho, type Budget, type LedgerState } from '../src';
-import {
-  allocateRound,
-  applyLedgerEvent,
-  costOfRound,
-  costOfSum,
-  decideCharge,
-  decideCorrection,
-  decideRelease,
-  emptyLedger,
-  ledgerBalance,
-  type Allocation,
-} from '../src/internal';
+import { costOfRound, costOfSum } from '../src/accountant/round-cost';
+import { allocateRound, type Allocation } from '../src/ledger/allocation';
+import { decideCharge, decideCorrection, decideRelease } from '../src/ledger/decide';
+import { applyLedgerEvent, emptyLedger } from '../src/ledger/state';
+import { ledgerBalance } from '../src/ledger/window';
 
 const ROUNDS = 10_000;
 /** Rounds without an outcome stay open and slow down every later round, so those tests use fewer rounds. */

@@ -14,16 +14,11 @@ import {
   type LedgerState,
   type Variance,
 } from '../src';
-import {
-  allocateRound,
-  applyLedgerEvent,
-  decideCharge,
-  decideCorrection,
-  emptyLedger,
-  ledgerBalance,
-  mostCarriedUnits,
-  unitsToRho,
-} from '../src/internal';
+import { unitsToRho } from '../src/accountant/round-cost';
+import { allocateRound } from '../src/ledger/allocation';
+import { decideCharge, decideCorrection } from '../src/ledger/decide';
+import { applyLedgerEvent, emptyLedger } from '../src/ledger/state';
+import { ledgerBalance, mostCarriedUnits } from '../src/ledger/window';
 import { epsilonFromBelow } from './support/epsilon-from-below';
 
 const ROUNDS = 50;

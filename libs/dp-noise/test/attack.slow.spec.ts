@@ -16,7 +16,7 @@ import {
   type RandomBytes,
   type Variance,
 } from '../src';
-import { costOfRound, unitsToRho } from '../src/internal';
+import { costOfRound, unitsToRho } from '../src/accountant/round-cost';
 import { epsilonFromBelow } from './support/epsilon-from-below';
 
 const ROUNDS = 20_000;

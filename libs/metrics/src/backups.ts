@@ -1,4 +1,4 @@
-import { BACKUP_REASONS } from '@secagg/schema/internal';
+import { BACKUP_REASONS } from '@secagg/schema/internal/backup-reasons';
 import { type Instruments } from './instruments';
 
 export interface BackupState {

@@ -1,5 +1,5 @@
 import { type ProblemCode } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { createMetrics } from './create-metrics';
 import { roundWaits } from './rounds';
 

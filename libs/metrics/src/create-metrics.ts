@@ -1,14 +1,9 @@
 import { type EvidenceKind, type ProblemCode, SecaggError } from '@secagg/schema';
-import {
-  checkFunction,
-  checkOptions,
-  coordinatorReasons,
-  EVIDENCE_KINDS,
-  type OptionList,
-  parentReasons,
-  problems,
-  routerNodeReasons,
-} from '@secagg/schema/internal';
+import { checkFunction } from '@secagg/schema/internal/bytes';
+import { EVIDENCE_KINDS } from '@secagg/schema/internal/evidence-kinds';
+import { checkOptions, type OptionList } from '@secagg/schema/internal/options';
+import { problems } from '@secagg/schema/internal/problems';
+import { coordinatorReasons, parentReasons, routerNodeReasons } from '@secagg/schema/internal/readiness';
 import { backupMetrics } from './backups';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';

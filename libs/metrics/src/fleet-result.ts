@@ -1,5 +1,6 @@
 import { type KeyDetails } from '@secagg/schema';
-import { type DisplayedQuantity, type DisplayedValue, QUANTITIES } from '@secagg/schema/internal';
+import { type DisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type DisplayedQuantity, QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { type Instruments } from './instruments';
 
 /** Each pair has three series for each quantity, and up to two plain means and two spans. */

@@ -1,7 +1,7 @@
 /** Registers prom-client's process metrics, and fills its event-loop gauges from a monitor that lets the process sleep. */
 import { subscribe } from 'node:diagnostics_channel';
 import { type Histogram } from 'node:perf_hooks';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
 import { EventLoopMonitor } from './event-loop';
 

@@ -1,5 +1,5 @@
 import { type PutOffReason } from '@secagg/schema';
-import { putOffReasons } from '@secagg/schema/internal';
+import { putOffReasons } from '@secagg/schema/internal/readiness';
 import { type Instruments } from './instruments';
 
 /** A summary of the signal that is served for a cluster. */

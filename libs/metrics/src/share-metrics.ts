@@ -1,6 +1,6 @@
 /** Exposes a service's metrics in a registry that belongs to the application. */
 import { SecaggError } from '@secagg/schema';
-import { createTypeError } from '@secagg/schema/internal';
+import { createTypeError } from '@secagg/schema/internal/bytes';
 import { type Metric, type MetricObjectWithValues, type MetricValueWithName } from 'prom-client';
 
 /** The methods of a prom-client `Registry` that are needed to add metrics to it. */

@@ -1,7 +1,7 @@
 // To use the library, start with `createSecureAggregationKeys` and the two aggregator classes.
 //
 // To read the protocol, start with its roles in `core/router`, `core/coordinator` and `core/member`. The auditor is in
-// `auditor`. The classes in `local` wrap those roles, and `internal.ts` exports them for the services.
+// `auditor`. The classes in `local` wrap those roles, whereas the services import them directly.
 export { createSecureAggregationKeys, type SecureAggregationKeys } from './local/secure-aggregation-keys';
 export { type SecureAggregationOptions } from './local/secure-aggregation-options';
 export {
@@ -12,7 +12,8 @@ export {
   type RouterKeys,
 } from './local/party-keys';
 export { type LocalSignal, type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
-export type { SignalDeclarations, SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal';
+export type { SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal/layout/signal-report';
+export type { SignalDeclarations } from '@secagg/schema/internal/signal/declarations';
 export { type RunRoundOptions, SecureRewardAggregatorCoordinator } from './local/aggregator-coordinator';
 export { type AggregationOutcome, type CollectOutcome } from './local/outcomes';
 export { type EncryptedRewardContribution } from './local/contribution-json';

@@ -1,6 +1,9 @@
 /** The coordinator requests no seat for a setup that it has abandoned, because members would have to reject it. */
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { type LocalFleet, resumeFromBackup, startEpoch, workFor } from '../src/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { resumeFromBackup } from '../src/core/coordinator/numbering';
+import { workFor } from '../src/core/coordinator/work';
+import { type LocalFleet } from '../src/local/local-fleet';
 import { now, quietFleet } from './support/scenario';
 
 let fleet: LocalFleet;

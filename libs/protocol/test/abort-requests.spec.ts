@@ -3,26 +3,16 @@
  * counted.
  */
 import { type AbortReason, type Decision, type Signed, type Vote } from '@secagg/schema';
-import {
-  type AbortRequest,
-  abortRequestMessage,
-  voteBodyMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { type AbortRequest, abortRequestMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
 import { auditTranscript } from '../src';
-import {
-  askedToAbort,
-  type CoordinatorEvent,
-  emptyCoordinator,
-  evolveCoordinator,
-  isSameDecision,
-  type LocalMember,
-  roundBinding,
-  roundOf,
-  signDocument,
-  verifyDecision,
-} from '../src/internal';
+import { evolveCoordinator } from '../src/core/coordinator/role';
+import { type CoordinatorEvent, emptyCoordinator, roundOf } from '../src/core/coordinator/state';
+import { askedToAbort } from '../src/core/member/vote';
+import { isSameDecision, verifyDecision } from '../src/core/round/decision';
+import { roundBinding } from '../src/core/round/verified-round';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalMember } from '../src/local/local-member';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 type AbortItem = Extract<WorkItem, { kind: 'abort' }>;

@@ -1,7 +1,7 @@
 /** Each way of altering a contribution is rejected with a specific code, and has no effect on the round's result. */
 import { type PartyId } from '@secagg/schema';
-import { headerMessage } from '@secagg/schema/internal';
-import { type LocalRouter } from '../src/internal';
+import { headerMessage } from '@secagg/schema/internal/messages/round';
+import { type LocalRouter } from '../src/local/local-router';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 import { alter, flip, forge } from './support/tamper';

@@ -9,25 +9,19 @@ import {
   type RoundConfig,
   splitSignalKey,
 } from '@secagg/schema';
-import {
-  accumulate,
-  buildWatchKeys,
-  createSignedLayout,
-  defaultFields,
-  isWatchKey,
-  openRoundMessage,
-  roundConfigMessage,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { buildWatchKeys, isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import * as fc from 'fast-check';
-import {
-  buildContribution,
-  LocalFleet,
-  type LocalFleetOptions,
-  type RoundPlan,
-  signDocument,
-  type VerifiedRound,
-} from '../src/internal';
+import { type RoundPlan } from '../src/core/coordinator/announce-round';
+import { type VerifiedRound } from '../src/core/round/verified-round';
+import { buildContribution } from '../src/core/router/contribute';
+import { signDocument } from '../src/core/wire/documents';
+import { LocalFleet, type LocalFleetOptions } from '../src/local/local-fleet';
 import { decideRoundCharge } from '../src/core/router/check-round';
 import { adaptToChanges, changeAnnouncement } from './support/announcement-changes';
 import { type Changes, distribute, nextDocuments } from './support/rosters';

@@ -2,9 +2,10 @@
  * Violates one rule of an announcement at a time. Many checks overlap and share the code `policy`, so only the message
  * shows that a particular check still exists. announcement-limits.slow.spec.ts tests the numeric bounds under each layout.
  */
-import { emptyLedger } from '@secagg/dp-noise/internal';
+import { emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
 import { type ClusterPolicy } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, MAX_WATCH_KEYS } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { buildWatchKeys, MAX_WATCH_KEYS } from '@secagg/schema/internal/signal/watch-keys';
 import { checkRoundTime, roundToAbort } from '../src/core/round/verified-round';
 import { checkRoundBounds } from '../src/core/router/round-bounds';
 import { type RouterState } from '../src/core/router/state';

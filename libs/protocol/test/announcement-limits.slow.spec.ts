@@ -2,16 +2,14 @@
  * Tests both sides of each bound on an announcement, under layouts that together use every optional field. A check
  * could otherwise be wrong only for a layout with presence or quotas, for example.
  */
-import { type InputTerms, verifiedWordBits } from '@secagg/crypto/internal';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import {
-  buildWatchKeys,
-  createSignedLayout,
-  SIGNED_MEASURES,
-  type SignedLayout,
-  wordBitsFor,
-} from '@secagg/schema/internal';
-import { worstCaseUnits } from '../src/internal';
+import { wordBitsFor } from '@secagg/schema/internal/layout/layout';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { SIGNED_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { worstCaseUnits } from '../src/core/round/privacy';
 import { readInputTerms } from '../src/core/verified-inputs/terms';
 import { type Changes, createRound } from './support/altered-announcement';
 import { now } from './support/scenario';

@@ -3,18 +3,15 @@
  * if the signed policy assumes fewer.
  */
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { auditTranscript } from '../src';
-import {
-  checkOf,
-  clusterTerms,
-  corruptCandidates,
-  LocalFleet,
-  policyTerms,
-  signDocument,
-  signPolicy,
-  verifyAnnouncement,
-} from '../src/internal';
+import { checkOf } from '../src/core/checks/check';
+import { clusterTerms, policyTerms, signPolicy } from '../src/core/fleet/authority';
+import { corruptCandidates } from '../src/core/fleet/fleet-view';
+import { verifyAnnouncement } from '../src/core/round/verified-round';
+import { signDocument } from '../src/core/wire/documents';
+import { LocalFleet } from '../src/local/local-fleet';
 import { catchCode, now, random, Scenario } from './support/scenario';
 
 const routerIds = Array.from({ length: 7 }, (_, i) => `router-${i}` as PartyId);

@@ -1,7 +1,8 @@
 /** Compares the time that routers wait for attestations with the size of real transcripts. */
 import { transcriptMessage } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
-import { countDecided, getAttestationTimes, getWaitFactor } from '../src/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
+import { countDecided, getAttestationTimes } from '../src/core/round/attestation-time';
+import { getWaitFactor } from '../src/core/round/committee-time';
 import { quietFleet, Scenario } from './support/scenario';
 
 const BYTES_PER_MS_AT_ONE_MBIT = 125;

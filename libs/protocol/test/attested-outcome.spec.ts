@@ -1,15 +1,14 @@
 /** Routers can settle a round from the members' attestations instead of its full transcript. */
 import { type AttestedOutcome, type MemberIndex, type Signed, type Transcript } from '@secagg/schema';
-import { attestedOutcomeMessage, type Outcome, outcomeMessage } from '@secagg/schema/internal';
+import { type Outcome, outcomeMessage } from '@secagg/schema/internal/messages/round';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
 import { auditTranscript } from '../src';
-import {
-  attestOutcome,
-  falselyAttested,
-  publishedResult,
-  settleAttested,
-  signDocument,
-  workFor,
-} from '../src/internal';
+import { falselyAttested } from '../src/accountability/proofs/attested-outcome';
+import { workFor } from '../src/core/coordinator/work';
+import { attestOutcome } from '../src/core/member/answer';
+import { publishedResult } from '../src/core/result/published-result';
+import { settleAttested } from '../src/core/router/settle';
+import { signDocument } from '../src/core/wire/documents';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 9);

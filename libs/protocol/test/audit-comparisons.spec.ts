@@ -2,11 +2,12 @@
  * Forges transcripts that fail one of the auditor's comparisons. An altered transcript usually fails several, so each
  * test also names the comparison that must reject it.
  */
-import { holds, WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { holds } from '@secagg/crypto/internal/replication/committee';
 import { type Bytes, type MemberIndex, type Signed, type Transcript, type VoteBody } from '@secagg/schema';
-import { type Answer, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { type Answer, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { auditTranscript } from '../src';
-import { signDocument } from '../src/internal';
+import { signDocument } from '../src/core/wire/documents';
 import { auditPresence, runSteps } from '../src/auditor/audit-round';
 import { pieceHash } from '../src/core/wire/bindings';
 import { getVoteSecret } from './support/malicious-member';

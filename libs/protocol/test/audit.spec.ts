@@ -1,10 +1,18 @@
 /** An audit recomputes a round from its transcript and the authority's key alone, and detects any alteration. */
 import { type MemberIndex, type Transcript, transcriptMessage } from '@secagg/schema';
-import { type Answer, answerMessage, contributionMessage, headerMessage, reportMessage } from '@secagg/schema/internal';
-import { WordSum } from '@secagg/crypto/internal';
+import {
+  type Answer,
+  answerMessage,
+  contributionMessage,
+  headerMessage,
+  reportMessage,
+} from '@secagg/schema/internal/messages/round';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { uniform } from '@secagg/test-support/random';
 import { auditTranscript } from '../src';
-import { auditInSteps, receiveContribution, signDocument } from '../src/internal';
+import { auditInSteps } from '../src/auditor/audit-round';
+import { receiveContribution } from '../src/core/coordinator/receive-contribution';
+import { signDocument } from '../src/core/wire/documents';
 import { decisionHash } from '../src/core/round/decision';
 import { pieceHash } from '../src/core/wire/bindings';
 import { MaliciousMember, getVoteSecret } from './support/malicious-member';

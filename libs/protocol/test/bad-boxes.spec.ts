@@ -3,10 +3,10 @@
  * included, and the missing seeds are transferred.
  */
 import { sealingSuite } from '@secagg/crypto';
-import { usableThreshold } from '@secagg/crypto/internal';
+import { usableThreshold } from '@secagg/crypto/internal/replication/committee';
 import { type MemberIndex, type PartyId, type SubsetMask } from '@secagg/schema';
-import { type SealedBox, transferMessage } from '@secagg/schema/internal';
-import { takeTransfers, transferSeeds } from '../src/internal';
+import { type SealedBox, transferMessage } from '@secagg/schema/internal/messages/round';
+import { takeTransfers, transferSeeds } from '../src/core/member/answer';
 import { boxAad, sealingInfo } from '../src/core/wire/bindings';
 import { MaliciousMember } from './support/malicious-member';
 import { decidedBy, openedBy } from './support/open-round';

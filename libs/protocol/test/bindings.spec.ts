@@ -1,20 +1,27 @@
 /**
  * Alters every input of each digest, signature and associated data (docs/design/protocol.md, "Encodings").
  */
+import { dirname, join } from 'node:path';
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { generateIdentityKey, sealingSuite, verifyMessage } from '@secagg/crypto';
-import { commitmentOf, domainHash, domainMessage, type HashPart, holds, proofBinding } from '@secagg/crypto/internal';
-import * as schema from '@secagg/schema';
-import * as internalSchema from '@secagg/schema/internal';
-import { configHash, epochHash, groupOf, signDocument, transferSeeds, voteAbort } from '../src/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { commitmentOf } from '@secagg/crypto/internal/replication/seeds';
+import { domainHash, domainMessage, type HashPart } from '@secagg/crypto/internal/transcript/hashing';
+import { proofBinding } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import type * as schema from '@secagg/schema';
+import { type SealedBox, transferMessage } from '@secagg/schema/internal/messages/round';
+import { listExportedValues } from '@secagg/test-support/library-exports';
+import { epochHash } from '../src/core/epoch/verified-epoch';
+import { transferSeeds } from '../src/core/member/answer';
+import { voteAbort } from '../src/core/member/vote';
+import { configHash, groupOf } from '../src/core/round/verified-round';
+import { isSignedBy, sameBytes, signDocument } from '../src/core/wire/documents';
 import { documentHash } from '../src/core/fleet/freshness';
 import { isReadSigned, parseReadProof, signRead } from '../src/core/fleet/signed-read';
 import { decisionHash, decisionOf, headerHashOf, reportsHash, verifyDecision } from '../src/core/round/decision';
 import { getOpeningHash } from '../src/core/round/openings';
 import { bindToProof } from '../src/core/verified-inputs/contributions';
 import * as bindings from '../src/core/wire/bindings';
-import { isSignedBy, sameBytes } from '../src/core/wire/documents';
 import { listAccepted } from './support/alterations';
 import { MinimumRound } from './support/minimum-round';
 import { decidedBy, getMemberIndex, getViews, openedBy } from './support/open-round';
@@ -141,7 +148,7 @@ it("derives a proof's binding from every input", () => {
 
 describe('a signature', () => {
   const { publicKey, secretKey } = generateIdentityKey(random);
-  const exported = Object.values<unknown>({ ...schema, ...internalSchema }) as Partial<schema.Message<unknown>>[];
+  const exported = listExportedValues('schema') as Partial<schema.Message<unknown>>[];
   const types = [...new Set(exported.filter((value) => value.maxBytes !== undefined))].map(({ type }) => type!);
   /** Every type receives the same body, so that only the signature can distinguish them. */
   const toMessage = (type: string) => ({ type, encode: () => a }) as unknown as schema.Message<null>;
@@ -200,7 +207,7 @@ describe('an abort whose votes have different reasons', () => {
 });
 
 /** Opens a box with the epoch key of the member whose index is 1. */
-function openBox(scenario: Scenario, box: internalSchema.SealedBox, fleet: string, aad: Bytes): Bytes {
+function openBox(scenario: Scenario, box: SealedBox, fleet: string, aad: Bytes): Bytes {
   const { kemSecret } = scenario.fleet.members[1].state.seats.get(scenario.config.epoch)!.secrets!;
   const suite = sealingSuite(scenario.round.verified.epoch.body.sealing_suite);
   return suite.open(suite.opener(kemSecret), box.encapsulation, bindings.sealingInfo(fleet), aad, box.ciphertext);
@@ -255,7 +262,7 @@ describe('in a decided round', () => {
       { to: 1 as schema.MemberIndex, routers: [router] },
       random,
     );
-    const [{ box }] = internalSchema.transferMessage.decode(signed.body).boxes;
+    const [{ box }] = transferMessage.decode(signed.body).boxes;
     const parts = [opened.round.epoch.hash, opened.round.configHash, decided.decision.hash, router, 0, 1];
     const open = (altered: HashPart[]) => openBox(scenario, box, 'local', domainMessage('transfer', ...altered));
     expect(listAccepted(parts, open)).toEqual([]);

@@ -1,9 +1,12 @@
 /** Caches and fast paths return the same results as the computations that they replace. */
-import { merkleRoot } from '@secagg/crypto/internal';
+import { merkleRoot } from '@secagg/crypto/internal/transcript/merkle';
 import { type MemberIndex, type Signed } from '@secagg/schema';
-import { encodeCanonical, proposalMessage } from '@secagg/schema/internal';
-import { memberViews } from '../src/core/coordinator/member-views';
-import { encodeMemberViews, headersRoot, showContribution, signDocument, voteReady } from '../src/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { proposalMessage } from '@secagg/schema/internal/messages/round';
+import { encodeMemberViews, memberViews, showContribution } from '../src/core/coordinator/member-views';
+import { voteReady } from '../src/core/member/vote';
+import { headersRoot } from '../src/core/round/decision';
+import { signDocument } from '../src/core/wire/documents';
 import { getViews, openedBy } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 import { forge } from './support/tamper';

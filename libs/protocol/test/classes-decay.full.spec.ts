@@ -1,7 +1,8 @@
 /** The option `privacy.decay` of the classes. Costs are computed from each announced variance, not read from a ledger. */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { type RoundConfig, transcriptMessage } from '@secagg/schema';
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,

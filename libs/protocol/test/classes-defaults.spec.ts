@@ -1,6 +1,7 @@
 /** Checks what the aggregator classes protect by default, and what an explicit minimum changes. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createSecureAggregationKeys,

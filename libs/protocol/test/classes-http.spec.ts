@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import express from 'express';
 import {
   type CoordinatorConnection,

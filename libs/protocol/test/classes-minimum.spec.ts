@@ -1,7 +1,7 @@
 /** Tests the minimum of routers per pair in the aggregator classes. */
-import { pack, unpack } from '@secagg/crypto/internal';
+import { pack, unpack } from '@secagg/crypto/internal/pad/words';
 import { transcriptMessage } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { createSecureAggregationKeys, type SecureAggregationOptions } from '../src';
 import { createOwnersFleet, createSignal, TRANSPORTS } from './support/owners-fleet';
 

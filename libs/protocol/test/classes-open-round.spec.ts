@@ -1,10 +1,10 @@
 /** Checks that a round of the classes stays open after an early aggregation, until it has enough routers or is aborted. */
 import { randomBytes } from 'node:crypto';
-import { type Forgery } from '@secagg/crypto/internal';
-import { ledgerBalance } from '@secagg/dp-noise/internal';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
-import { buildContribution } from '../src/internal';
+import { buildContribution } from '../src/core/router/contribute';
 import { toEncryptedContribution } from '../src/local/contribution-json';
 import { createSignal, stoppedClock } from './support/owners-fleet';
 

@@ -1,6 +1,8 @@
 /** Checks that every sum of the classes covers one common period, even if the coordinator is malicious. */
 import { type Bytes, transcriptMessage } from '@secagg/schema';
-import { DAY_MS, HOUR_MS, MINUTE_MS, openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import {
   createSecureAggregationKeys,
   type LocalSignal,

@@ -1,5 +1,6 @@
 /** Tests the option `quotas` of the aggregator classes. */
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import {
   createSecureAggregationKeys,
   parseRouterKeys,

@@ -2,7 +2,8 @@
  * The clock ran 91 days ahead and has been corrected. Epochs and rounds created in that period must be ignored and must
  * not block new ones.
  */
-import { announceRound, epochInForce } from '../src/internal';
+import { announceRound } from '../src/core/coordinator/announce-round';
+import { epochInForce } from '../src/core/coordinator/epochs';
 import { catchCode, now, plan, quietFleet, Scenario } from './support/scenario';
 
 const ahead = now + 91 * 86_400_000;

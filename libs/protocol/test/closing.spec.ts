@@ -3,16 +3,13 @@
  * (docs/design/protocol.md, "Checking and reporting").
  */
 import { type MemberViews, type PartyId, type Signed } from '@secagg/schema';
-import { type Closing, closingMessage, memberViewsMessage } from '@secagg/schema/internal';
-import { memberViews } from '../src/core/coordinator/member-views';
-import {
-  acceptedContribution,
-  checkClosing,
-  type LocalCoordinator,
-  type LocalMember,
-  signClosing,
-  signDocument,
-} from '../src/internal';
+import { type Closing, closingMessage, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { memberViews, signClosing } from '../src/core/coordinator/member-views';
+import { acceptedContribution } from '../src/core/coordinator/round-helpers';
+import { checkClosing } from '../src/core/member/check-views';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalCoordinator } from '../src/local/local-coordinator';
+import { type LocalMember } from '../src/local/local-member';
 import { getMemberIndex, openedBy, getViews } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 

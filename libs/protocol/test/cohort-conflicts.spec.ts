@@ -1,5 +1,5 @@
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
-import { findTermsConflict } from '../src/internal';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { findTermsConflict } from '../src/cohorts/cohort-sums';
 
 function createPart(fleet: string, measures?: object, carry = false) {
   const pairs = {

@@ -1,18 +1,20 @@
 /** A parent adds up the sums of its cohorts. Neither a cohort nor the parent can tamper with the total undetected. */
 import { generateIdentityKey } from '@secagg/crypto';
 import { type CohortRound, createClusterHash, type PartyId } from '@secagg/schema';
-import { attestedOutcomeMessage, buildWatchKeys, type CohortSums, totalMessage } from '@secagg/schema/internal';
+import { type CohortSums, totalMessage } from '@secagg/schema/internal/messages/total';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import {
   addUp,
   catalogueOf,
   checkTotal,
   listNoiseByKey,
-  LocalFleet,
   noiseOf,
   openTotal,
   signTotal,
   verifyCohortRound,
-} from '../src/internal';
+} from '../src/cohorts/cohort-sums';
+import { LocalFleet } from '../src/local/local-fleet';
 import { MinimumRound } from './support/minimum-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -1,5 +1,5 @@
 /** Tests each recommended committee size with the maximum tolerated number of offline members, and with one more. */
-import { tolerance } from '@secagg/crypto/internal';
+import { tolerance } from '@secagg/crypto/internal/replication/committee';
 import { committees, presentIn, quietFleet, Scenario } from './support/scenario';
 
 const contributors = ({ fleet }: Scenario) => fleet.routers.slice(0, 4);

@@ -1,6 +1,6 @@
 /** Violates one rule of a header, report, vote or decision at a time, in messages that have valid signatures. */
 import { type Decision, type MemberIndex } from '@secagg/schema';
-import { headerMessage, type Receipt, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { headerMessage, type Receipt, reportMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import {
   checkEnoughGroups,
   checkHeader,

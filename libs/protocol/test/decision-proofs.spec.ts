@@ -1,8 +1,10 @@
 /** A decision proof can be verified by a party that knows only the authority's public key. */
 import { type DecisionProof, type MemberIndex } from '@secagg/schema';
-import { decisionProofMessage } from '@secagg/schema/internal';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { uniform } from '@secagg/test-support/random';
-import { decisionProofOf, LocalFleet, proofOfRound, settleByProof, verifyDecisionProof } from '../src/internal';
+import { decisionProofOf, proofOfRound, verifyDecisionProof } from '../src/accountability/proofs/decision-proof';
+import { settleByProof } from '../src/core/router/settle';
+import { LocalFleet } from '../src/local/local-fleet';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';

@@ -1,8 +1,13 @@
 /** Violates one rule of the policy or roster at a time, in documents that the authority has really signed. */
 import { signMessage } from '@secagg/crypto';
 import { type Certificate, type FleetPolicy, type PartyId, type Roster } from '@secagg/schema';
-import { certificateMessage, handOverMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
-import { signDocument } from '../src/internal';
+import {
+  certificateMessage,
+  handOverMessage,
+  policyMessage,
+  rosterMessage,
+} from '@secagg/schema/internal/messages/fleet';
+import { signDocument } from '../src/core/wire/documents';
 import { createAuthority, handOver } from '../src/core/fleet/authority';
 import {
   certificateOf,

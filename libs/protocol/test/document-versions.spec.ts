@@ -1,5 +1,6 @@
 /** A party never rolls back its policy or its roster, whichever version of the other document accompanies it. */
-import { type FleetDocuments, updateFleet } from '../src/internal';
+import { type FleetDocuments } from '../src/core/fleet/fleet-view';
+import { updateFleet } from '../src/core/fleet/update-fleet';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, quietFleet } from './support/scenario';
 

@@ -1,7 +1,7 @@
 /** A member can check contributions before their round closes. */
 import { type MemberIndex } from '@secagg/schema';
-import { type MemberView, memberViewsMessage } from '@secagg/schema/internal';
-import { EarlyViews, openViews, viewChecker } from '../src/internal';
+import { type MemberView, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { EarlyViews, openViews, viewChecker } from '../src/core/member/check-views';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 6);

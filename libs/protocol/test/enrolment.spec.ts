@@ -1,31 +1,35 @@
 /** Tests who can request a certificate, and that a coordinator or an attacker cannot misuse a request. */
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
 import { type ClusterHash, type EnrolmentRequest, type Invitation, type PartyId } from '@secagg/schema';
-import { enrolmentMessage, enrolmentRequestMessage, invitationMessage, type Role } from '@secagg/schema/internal';
+import {
+  enrolmentMessage,
+  enrolmentRequestMessage,
+  invitationMessage,
+  type Role,
+} from '@secagg/schema/internal/messages/fleet';
 import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
+import { receiveEnrolment, waitingEnrolments } from '../src/core/coordinator/enrolments';
+import { evolveCoordinator } from '../src/core/coordinator/role';
+import { emptyCoordinator } from '../src/core/coordinator/state';
+import {
+  clusterTerms,
+  createAuthority,
+  issueCertificate,
+  policyTerms,
+  signPolicy,
+  signRoster,
+} from '../src/core/fleet/authority';
 import {
   askToEnrol,
   askToRenew,
-  clusterTerms,
-  createAuthority,
-  emptyCoordinator,
-  evolveCoordinator,
-  type FleetDocuments,
-  hex,
   invitationText,
   invite,
-  issueCertificate,
   parseInvitation,
-  policyTerms,
-  receiveEnrolment,
-  signDocument,
-  signPolicy,
-  signRoster,
   verifyEnrolment,
-  verifyFleet,
-  waitingEnrolments,
-} from '../src/internal';
+} from '../src/core/fleet/enrolment';
+import { type FleetDocuments, verifyFleet } from '../src/core/fleet/fleet-view';
+import { hex, signDocument } from '../src/core/wire/documents';
 import { catchCode, now, random } from './support/scenario';
 
 const HOUR_MS = 3_600_000;

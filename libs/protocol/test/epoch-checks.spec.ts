@@ -1,7 +1,7 @@
 /** Violates one rule of an epoch at a time. The messages identify the checks, because most of them share a code. */
 import { type Epoch, type FleetPolicy } from '@secagg/schema';
-import { epochMessage, seatMessage } from '@secagg/schema/internal';
-import { signDocument } from '../src/internal';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { signDocument } from '../src/core/wire/documents';
 import { canReach, isCurrent, minCommitteeSize, verifyEpoch } from '../src/core/epoch/verified-epoch';
 import { epochsToErase, ownEpoch, signEpoch, takeSeat } from '../src/core/member/epochs';
 import { now, quietFleet, random, Scenario } from './support/scenario';

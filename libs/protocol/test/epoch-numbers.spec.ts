@@ -1,18 +1,18 @@
 /** The rate limit for setups bounds the epochs that a recovery skips. */
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
-import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
 import {
-  type CoordinatorEvent,
+  highestRoundNumber,
   learnOfAnnouncement,
   listUsedNumbers,
-  LocalCoordinator,
-  receiveProgressProof,
-  releaseEpochs,
+  nextEpochNumber,
   resumeAfterRollback,
   resumeFromBackup,
-  startEpoch,
-} from '../src/internal';
+} from '../src/core/coordinator/numbering';
+import { releaseEpochs, startEpoch } from '../src/core/coordinator/epochs';
+import { receiveProgressProof } from '../src/core/coordinator/progress-proofs';
+import { type CoordinatorEvent } from '../src/core/coordinator/state';
+import { LocalCoordinator } from '../src/local/local-coordinator';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 4);

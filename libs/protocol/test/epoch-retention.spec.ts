@@ -3,7 +3,7 @@
  * coordinator.
  */
 import { type PartyId } from '@secagg/schema';
-import { releaseEpochs, startEpoch } from '../src/internal';
+import { releaseEpochs, startEpoch } from '../src/core/coordinator/epochs';
 import { now, quietFleet } from './support/scenario';
 
 it('releases old epochs in batches but never the active one', () => {

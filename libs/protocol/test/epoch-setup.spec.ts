@@ -1,25 +1,15 @@
 /** An epoch certificate is valid only if every member signed a list that contains its own fresh keys. */
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
 import { type Epoch, type FleetPolicy, type PartyId } from '@secagg/schema';
-import {
-  epochCertificateMessage,
-  epochMessage,
-  openRoundMessage,
-  seatMessage,
-  type WorkItem,
-} from '@secagg/schema/internal';
-import {
-  epochsToErase,
-  type LocalFleet,
-  type LocalMember,
-  receiveSeat,
-  signDocument,
-  signEpoch,
-  startEpoch,
-  takeSeat,
-  verifyEpoch,
-  verifyFleet,
-} from '../src/internal';
+import { epochCertificateMessage, epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { openRoundMessage, type WorkItem } from '@secagg/schema/internal/messages/work';
+import { receiveSeat, startEpoch } from '../src/core/coordinator/epochs';
+import { verifyEpoch } from '../src/core/epoch/verified-epoch';
+import { verifyFleet } from '../src/core/fleet/fleet-view';
+import { epochsToErase, signEpoch, takeSeat } from '../src/core/member/epochs';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalFleet } from '../src/local/local-fleet';
+import { type LocalMember } from '../src/local/local-member';
 import { MaliciousMember } from './support/malicious-member';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

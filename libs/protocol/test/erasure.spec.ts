@@ -3,16 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { type MemberIndex, type RandomBytes } from '@secagg/schema';
 import { isWiped, type MemoryTrace, traceMemory } from '@secagg/test-support/memory';
 import { random } from '@secagg/test-support/random';
-import {
-  answer,
-  buildContribution,
-  EarlyViews,
-  openViews,
-  takeTransfers,
-  transferSeeds,
-  viewChecker,
-  wipeSeeds,
-} from '../src/internal';
+import { answer, takeTransfers, transferSeeds } from '../src/core/member/answer';
+import { EarlyViews, openViews, viewChecker, wipeSeeds } from '../src/core/member/check-views';
+import { buildContribution } from '../src/core/router/contribute';
 import { MinimumRound } from './support/minimum-round';
 import { decidedBy, getViews, openedBy } from './support/open-round';
 import { catchCode, now, plan, quietFleet, Scenario } from './support/scenario';

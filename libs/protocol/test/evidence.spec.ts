@@ -2,36 +2,32 @@
  * Evidence proves misbehaviour to any party that has the authority's public key, and never convicts an innocent party.
  */
 import { type EpochCertificate, type EvidenceKind, type MemberIndex, type Signed } from '@secagg/schema';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
 import {
   answerBodyMessage,
-  epochMessage,
-  evidenceMessage,
   headerMessage,
   proposalMessage,
   receiptMessage,
   reportMessage,
   roundConfigMessage,
-  seatMessage,
   voteBodyMessage,
-} from '@secagg/schema/internal';
-import { type EvidenceParts, signedCertificate } from '../src/accountability/evidence/verify-evidence';
+} from '@secagg/schema/internal/messages/round';
 import {
-  createAuthority,
   encodeEvidence,
-  evidenceOfLiars,
-  evolveCoordinator,
-  type LocalMember,
+  type EvidenceParts,
   ProvenMisbehaviour,
-  receiveContribution,
-  receiveReport,
-  receiveSeat,
-  receiveVote,
-  recordMisbehaviour,
-  signDocument,
+  signedCertificate,
   verifyEvidence,
-} from '../src/internal';
-import { startEpoch } from '../src/core/coordinator/epochs';
-import { checkStanding } from '../src/core/coordinator/standing';
+} from '../src/accountability/evidence/verify-evidence';
+import { receiveReport, receiveVote } from '../src/core/coordinator/decide-round';
+import { receiveSeat, startEpoch } from '../src/core/coordinator/epochs';
+import { receiveContribution } from '../src/core/coordinator/receive-contribution';
+import { evolveCoordinator } from '../src/core/coordinator/role';
+import { checkStanding, evidenceOfLiars, recordMisbehaviour } from '../src/core/coordinator/standing';
+import { createAuthority } from '../src/core/fleet/authority';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalMember } from '../src/local/local-member';
 import { roundBinding } from '../src/core/round/verified-round';
 import { MaliciousMember, getVoteSecret } from './support/malicious-member';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

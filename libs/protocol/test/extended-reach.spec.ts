@@ -1,6 +1,10 @@
 /** A party's owner can extend its reach after the coordinator's numbers have moved too far. */
 import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
-import { memberRole, resumeFromBackup, routerRole, runCommittee, startEpoch } from '../src/internal';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { resumeFromBackup } from '../src/core/coordinator/numbering';
+import { memberRole } from '../src/core/member/role';
+import { routerRole } from '../src/core/router/role';
+import { runCommittee } from '../src/local/local-member';
 import { checkUnanswered } from '../src/core/router/check-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

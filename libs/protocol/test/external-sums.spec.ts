@@ -3,21 +3,16 @@
  * journal.
  */
 import { randomBytes } from 'node:crypto';
-import { WordSum } from '@secagg/crypto/internal';
-import { defaultFields } from '@secagg/schema/internal';
-import {
-  acceptedContribution,
-  type CoordinatorEvent,
-  emptyCoordinator,
-  evolveCoordinator,
-  isOpenable,
-  LocalFleet,
-  publishRound,
-  roundKey,
-  type RoundState,
-  runCommittee,
-  tickRound,
-} from '../src/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { tickRound } from '../src/core/coordinator/decide-round';
+import { isOpenable, publishRound } from '../src/core/coordinator/open-sums';
+import { evolveCoordinator } from '../src/core/coordinator/role';
+import { acceptedContribution } from '../src/core/coordinator/round-helpers';
+import { type CoordinatorEvent, emptyCoordinator, type RoundState } from '../src/core/coordinator/state';
+import { roundKey } from '../src/core/round/verified-round';
+import { LocalFleet } from '../src/local/local-fleet';
+import { runCommittee } from '../src/local/local-member';
 
 const now = Date.UTC(2026, 0, 1);
 type Accepted = Extract<CoordinatorEvent, { type: 'contribution-accepted' }>;

@@ -2,7 +2,7 @@
 import { DpNoiseError } from '@secagg/dp-noise';
 import { type RandomBytes } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { prepareContribution } from '../src/internal';
+import { prepareContribution } from '../src/core/router/contribute';
 import { MinimumRound } from './support/minimum-round';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 

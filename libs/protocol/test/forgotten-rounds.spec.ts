@@ -1,8 +1,13 @@
 /** Checks which published rounds a router charges after it has lost state, against the router that lost nothing. */
-import { ledgerBalance } from '@secagg/dp-noise/internal';
-import { DAY_MS, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { auditTranscript } from '../src';
-import { evolveRouter, LocalFleet, type OpenedRound, routerRole, type RouterState } from '../src/internal';
+import { type OpenedRound } from '../src/core/result/audited-round';
+import { evolveRouter, routerRole } from '../src/core/router/role';
+import { type RouterState } from '../src/core/router/state';
+import { LocalFleet } from '../src/local/local-fleet';
 import { chargeForgottenRound } from '../src/core/router/forgotten-rounds';
 import { findMark } from '../src/core/router/mark';
 import { now, random } from './support/scenario';

@@ -1,25 +1,24 @@
 /** Tests which freshness statements parties accept, and how parties stop and resume taking part. */
 import { generateIdentityKey } from '@secagg/crypto';
 import { type FreshnessProof } from '@secagg/schema';
-import { freshnessMessage } from '@secagg/schema/internal';
+import { freshnessMessage } from '@secagg/schema/internal/messages/freshness';
 import { evolveFleet } from '../src/core/fleet/update-fleet';
+import { announceRound } from '../src/core/coordinator/announce-round';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { createAuthority, signRoster } from '../src/core/fleet/authority';
+import { type FleetDocuments } from '../src/core/fleet/fleet-view';
 import {
-  announceRound,
   checkFresh,
-  createAuthority,
-  type FleetDocuments,
   freshnessOf,
   lendFreshnessKey,
-  type LocalFleet,
-  type RouterState,
-  signDocument,
   signFreshness,
   signFreshnessWithKey,
-  signRoster,
-  startEpoch,
   takeFreshness,
-  takeSeat,
-} from '../src/internal';
+} from '../src/core/fleet/freshness';
+import { takeSeat } from '../src/core/member/epochs';
+import { type RouterState } from '../src/core/router/state';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalFleet } from '../src/local/local-fleet';
 import { evolveRouter, routerRole } from '../src/core/router/role';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 

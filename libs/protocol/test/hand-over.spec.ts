@@ -1,21 +1,13 @@
 /** Rotating the authority's key interrupts no round, and the former key has no power afterwards. */
-import { evidenceMessage, type HandOver } from '@secagg/schema/internal';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { type HandOver } from '@secagg/schema/internal/messages/fleet';
 import { auditTranscript } from '../src';
-import {
-  type Authority,
-  createAuthority,
-  type FleetDocuments,
-  type FleetView,
-  handOver,
-  type LocalFleet,
-  type ProvenMisbehaviour,
-  signFreshness,
-  takeFreshness,
-  updateFleet,
-  verifyEvidence,
-  verifyFleet,
-} from '../src/internal';
-import { restoreView, storedView } from '../src/core/fleet/update-fleet';
+import { type ProvenMisbehaviour, verifyEvidence } from '../src/accountability/evidence/verify-evidence';
+import { type Authority, createAuthority, handOver } from '../src/core/fleet/authority';
+import { type FleetDocuments, type FleetView, verifyFleet } from '../src/core/fleet/fleet-view';
+import { signFreshness, takeFreshness } from '../src/core/fleet/freshness';
+import { restoreView, storedView, updateFleet } from '../src/core/fleet/update-fleet';
+import { type LocalFleet } from '../src/local/local-fleet';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

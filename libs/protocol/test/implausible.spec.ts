@@ -4,8 +4,10 @@
  */
 import { type RoundConfig } from '@secagg/schema';
 import { type AuditedRound } from '../src';
-import { publishedResultBytes } from '../src/core/result/published-result';
-import { LocalFleet, type LocalRouter, pastRounds, publishedResult } from '../src/internal';
+import { publishedResult, publishedResultBytes } from '../src/core/result/published-result';
+import { pastRounds } from '../src/core/coordinator/past-rounds';
+import { LocalFleet } from '../src/local/local-fleet';
+import { type LocalRouter } from '../src/local/local-router';
 import { drawGroups, inGroups, now, quietFleet, random, Scenario } from './support/scenario';
 
 const REQUESTS = 1000;

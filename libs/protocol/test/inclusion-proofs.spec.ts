@@ -1,9 +1,14 @@
 /** Inclusion proofs show the true status of any contribution in a decided round, and cannot show a false one. */
 import * as fc from 'fast-check';
 import { type InclusionProof, type PartyId } from '@secagg/schema';
-import { type HeaderLeaf, inclusionProofMessage, type Standing } from '@secagg/schema/internal';
-import { verifyStanding } from '../src/accountability/proofs/inclusion-proof';
-import { inclusionProof, listOfTranscript, roundOf, verifyInclusionProof } from '../src/internal';
+import { type HeaderLeaf, inclusionProofMessage, type Standing } from '@secagg/schema/internal/messages/transcript';
+import {
+  inclusionProof,
+  listOfTranscript,
+  verifyInclusionProof,
+  verifyStanding,
+} from '../src/accountability/proofs/inclusion-proof';
+import { roundOf } from '../src/core/coordinator/state';
 import { DecidedLists, type DecidedFixture, even, odd } from './support/decided-lists';
 import { catchCode, drawGroups, quietFleet, random, Scenario } from './support/scenario';
 import { forge } from './support/tamper';

@@ -1,8 +1,10 @@
 /** A member generates the keystreams for its answers once, although a round with a minimum has two openings. */
 import { wipe } from '@secagg/crypto';
 import { type Bytes, type Decision, type Signed } from '@secagg/schema';
-import { decisionMessage, memberViewsMessage } from '@secagg/schema/internal';
-import { answer, decidedSet, type OpenedViews, openViews, wipeSeeds } from '../src/internal';
+import { decisionMessage, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { answer } from '../src/core/member/answer';
+import { type OpenedViews, openViews, wipeSeeds } from '../src/core/member/check-views';
+import { decidedSet } from '../src/core/member/vote';
 import { createAudit, MinimumRound } from './support/minimum-round';
 import { catchCode } from './support/scenario';
 

@@ -1,4 +1,4 @@
-import { openRoundMessage } from '@secagg/schema/internal';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { quietFleet, now, Scenario } from './support/scenario';
 
 const MINUTE_MS = 60_000;

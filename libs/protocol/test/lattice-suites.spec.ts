@@ -2,7 +2,10 @@
 import { type RandomBytes, type RoundConfig, type SecaggError, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { auditTranscript } from '../src';
-import { publishedResult, buildContribution, LocalFleet, runCommittee } from '../src/internal';
+import { publishedResult } from '../src/core/result/published-result';
+import { buildContribution } from '../src/core/router/contribute';
+import { LocalFleet } from '../src/local/local-fleet';
+import { runCommittee } from '../src/local/local-member';
 import { announceGroups } from './stored-rounds/announce-groups';
 
 const random: RandomBytes = unsafeSeededRandom('lattice suites');

@@ -3,9 +3,15 @@
  * answer incorrectly are identified.
  */
 import { type AnswerBody, type MemberIndex, type VoteBody } from '@secagg/schema';
-import { answerBodyMessage, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import {
+  answerBodyMessage,
+  answerMessage,
+  reportMessage,
+  voteBodyMessage,
+} from '@secagg/schema/internal/messages/round';
 import { pieceHash } from '../src/core/wire/bindings';
-import { type LocalCoordinator, signDocument } from '../src/internal';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalCoordinator } from '../src/local/local-coordinator';
 import { MaliciousMember } from './support/malicious-member';
 import { quietFleet, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';

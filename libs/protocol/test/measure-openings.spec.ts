@@ -1,16 +1,15 @@
 /** The committee decrypts an optional measure only if more than one router supplied it, whatever the coordinator does. */
-import { pack, unpack } from '@secagg/crypto/internal';
+import { pack, unpack } from '@secagg/crypto/internal/pad/words';
 import { type AnswerBody, type Bytes, type Transcript } from '@secagg/schema';
-import { accumulate, answerBodyMessage, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { answerBodyMessage } from '@secagg/schema/internal/messages/round';
 import { auditTranscript } from '../src';
 import { auditPresence, runSteps } from '../src/auditor/audit-round';
-import {
-  applyMinimums,
-  assemblePresence,
-  type LocalRouter,
-  publishedResult,
-  type VerifiedPresence,
-} from '../src/internal';
+import { assemblePresence } from '../src/core/coordinator/transcripts';
+import { publishedResult } from '../src/core/result/published-result';
+import { applyMinimums, type VerifiedPresence } from '../src/core/round/openings';
+import { type LocalRouter } from '../src/local/local-router';
 import { MinimumRound, REQUESTS } from './support/minimum-round';
 import { askForAll, readPresence } from './support/request-pieces';
 import { catchCode, quietFleet } from './support/scenario';

@@ -1,5 +1,5 @@
 /** Violates one condition of a member's report, vote, transfer, answer or attestation at a time. */
-import { holds } from '@secagg/crypto/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
 import { type MemberIndex, type Signed } from '@secagg/schema';
 import {
   abortRequestMessage,
@@ -10,8 +10,8 @@ import {
   reportMessage,
   transferMessage,
   voteBodyMessage,
-} from '@secagg/schema/internal';
-import { signDocument } from '../src/internal';
+} from '@secagg/schema/internal/messages/round';
+import { signDocument } from '../src/core/wire/documents';
 import { answer, attestOutcome, takeTransfers, transferSeeds } from '../src/core/member/answer';
 import { checkClosing } from '../src/core/member/check-views';
 import { type MemberRound } from '../src/core/member/state';

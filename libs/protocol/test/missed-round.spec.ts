@@ -3,8 +3,14 @@
  * round uses (docs/design/privacy-analysis.md, "A missed round").
  */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { accumulate, createSignedLayout, findPresence, HOUR_MS } from '@secagg/schema/internal';
-import { LocalFleet, type LocalRouter, publishedResult, recommendTerms } from '../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
+import { publishedResult } from '../src/core/result/published-result';
+import { LocalFleet } from '../src/local/local-fleet';
+import { type LocalRouter } from '../src/local/local-router';
+import { recommendTerms } from '../src/policy/recommend-terms';
 import { now, random, Scenario } from './support/scenario';
 
 const ROUTERS = 6;

@@ -2,7 +2,8 @@
  * Parties can rotate their keys while rounds continue, because each signs with the key from the round's own documents.
  */
 import { generateIdentityKey } from '@secagg/crypto';
-import { type Identity, type LocalFleet } from '../src/internal';
+import { type Identity } from '../src/core/wire/documents';
+import { type LocalFleet } from '../src/local/local-fleet';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -1,8 +1,10 @@
 /** Over 300 rounds with noise, the errors of the published values match their reported standard errors. */
 import { aggregateRewardSignals, type RewardObservation, signalFromObservations } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { publishedResult, LocalFleet } from '../src/internal';
+import { publishedResult } from '../src/core/result/published-result';
+import { LocalFleet } from '../src/local/local-fleet';
 import { now, Scenario } from './support/scenario';
 
 const rounds = 300;

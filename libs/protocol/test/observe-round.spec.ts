@@ -1,6 +1,9 @@
 /** Tests which results a router accepts for rounds that it did not take part in. */
-import { attestedOutcomeMessage } from '@secagg/schema/internal';
-import { observeAttested, observeRound, publishedResult, roundKey } from '../src/internal';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
+import { observeAttested } from '../src/accountability/proofs/observed-outcome';
+import { publishedResult } from '../src/core/result/published-result';
+import { roundKey } from '../src/core/round/verified-round';
+import { observeRound } from '../src/core/router/check-round';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

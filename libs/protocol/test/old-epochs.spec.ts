@@ -3,10 +3,11 @@
  * anything in a later epoch.
  */
 import { type MemberIndex, type SubsetMask } from '@secagg/schema';
-import { memberViewsMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { memberViewsMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { signMessage } from '@secagg/crypto';
 import { verifyVote } from '../src/core/round/decision';
-import { type EpochSecrets, openViews } from '../src/internal';
+import { openViews } from '../src/core/member/check-views';
+import { type EpochSecrets } from '../src/core/member/state';
 import { catchCode, committees, now, quietFleet, Scenario } from './support/scenario';
 
 const HOUR_MS = 3_600_000;

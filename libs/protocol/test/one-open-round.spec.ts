@@ -1,5 +1,5 @@
 /** A cluster has only one open round at a time, unless a second one is explicitly requested. */
-import { announceRound, type RoundPlan } from '../src/internal';
+import { announceRound, type RoundPlan } from '../src/core/coordinator/announce-round';
 import { catchCode, now, plan, quietFleet } from './support/scenario';
 
 const start = () => {

@@ -1,7 +1,11 @@
 /** A complete round in one short test. Start here to learn the protocol. */
 import { randomBytes } from 'node:crypto';
-import { defaultFields, encodeObservation, requestNorm } from '@secagg/schema/internal';
-import { publishedResult, LocalFleet, runCommittee } from '../src/internal';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { publishedResult } from '../src/core/result/published-result';
+import { LocalFleet } from '../src/local/local-fleet';
+import { runCommittee } from '../src/local/local-member';
 
 const now = Date.UTC(2026, 0, 1);
 const fields = defaultFields({ cost: true });

@@ -2,20 +2,15 @@
  * A member votes only once per round, even after a restart, on a second proposal or configuration, or after its epoch
  * has been erased.
  */
-import { decodeCanonical, encodeCanonical, voteBodyMessage } from '@secagg/schema/internal';
-import {
-  emptyMember,
-  epochsToErase,
-  evolveMember,
-  type LocalFleet,
-  type LocalMember,
-  type MemberEvent,
-  type MemberState,
-  type OpenedViews,
-  report,
-  voteAbort,
-  voteReady,
-} from '../src/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { type OpenedViews } from '../src/core/member/check-views';
+import { epochsToErase } from '../src/core/member/epochs';
+import { evolveMember } from '../src/core/member/role';
+import { emptyMember, type MemberEvent, type MemberState } from '../src/core/member/state';
+import { report, voteAbort, voteReady } from '../src/core/member/vote';
+import { type LocalFleet } from '../src/local/local-fleet';
+import { type LocalMember } from '../src/local/local-member';
 import { openedBy, getMemberIndex } from './support/open-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

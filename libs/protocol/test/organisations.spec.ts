@@ -1,5 +1,7 @@
 /** Tests the policy's limit on committee seats per organisation. */
-import { checkEpochTerms, type FleetView, LocalFleet, serveTogether } from '../src/internal';
+import { checkEpochTerms, serveTogether } from '../src/core/epoch/verified-epoch';
+import { type FleetView } from '../src/core/fleet/fleet-view';
+import { LocalFleet } from '../src/local/local-fleet';
 import { catchCode, now, random } from './support/scenario';
 
 const fleet = new LocalFleet({ routers: 5, committee: { size: 4, threshold: 2 }, random, nowMs: now });

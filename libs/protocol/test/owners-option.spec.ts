@@ -1,6 +1,6 @@
 /** Tests the aggregator classes with the recommended terms. */
 import { randomBytes } from 'node:crypto';
-import { type Forgery } from '@secagg/crypto/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { SignalAccumulator, type SignalAccumulatorOptions, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -11,7 +11,8 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { buildContribution, publishedResult } from '../src/internal';
+import { publishedResult } from '../src/core/result/published-result';
+import { buildContribution } from '../src/core/router/contribute';
 import { toEncryptedContribution } from '../src/local/contribution-json';
 import { withSave } from './support/owners-fleet';
 

@@ -1,5 +1,5 @@
 /** The coordinator does not request a second copy of a piece sum from honest members. */
-import { answerBodyMessage } from '@secagg/schema/internal';
+import { answerBodyMessage } from '@secagg/schema/internal/messages/round';
 import { quietFleet, Scenario } from './support/scenario';
 
 describe.each([

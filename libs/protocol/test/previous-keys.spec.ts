@@ -1,5 +1,5 @@
 /** The option `previousKeys`, with which a router retains its spending when the classes get new keys. */
-import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import {
   createSecureAggregationKeys,
   parseRouterKeys,

@@ -1,19 +1,21 @@
 /** A coordinator without its key and database continues above the numbers that the committee has signed. */
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
 import { type Bytes, type Decision, type EpochCertificate } from '@secagg/schema';
-import { DAY_MS, epochMessage, voteBodyMessage } from '@secagg/schema/internal';
-import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
-import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
+import { epochHash, MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
 import {
-  epochHash,
-  type FleetView,
+  highestRoundNumber,
   learnOfAnnouncement,
-  LocalCoordinator,
-  receiveProgressProof,
+  nextEpochNumber,
   resumeFromBackup,
-  runCommittee,
-  startEpoch,
-} from '../src/internal';
+} from '../src/core/coordinator/numbering';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { receiveProgressProof } from '../src/core/coordinator/progress-proofs';
+import { type FleetView } from '../src/core/fleet/fleet-view';
+import { LocalCoordinator } from '../src/local/local-coordinator';
+import { runCommittee } from '../src/local/local-member';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 4);

@@ -2,20 +2,21 @@
  * A router's ledger enforces the stricter of the policy and the router's own limits (docs/design/protocol.md,
  * "Privacy cost and ledger").
  */
-import { DAY_MS, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type RouterLimits } from '../src/core/round/budget';
 import {
   breaksPromise,
   clusterBudget,
-  contribute,
   effectiveBudget,
-  evolveRouter,
   protectionStatement,
-  routerRole,
-  type RouterState,
-  worstCaseUnits,
-} from '../src/internal';
+  type RouterLimits,
+} from '../src/core/round/budget';
+import { worstCaseUnits } from '../src/core/round/privacy';
+import { contribute } from '../src/core/router/contribute';
+import { evolveRouter, routerRole } from '../src/core/router/role';
+import { type RouterState } from '../src/core/router/state';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
 const limits: Parameters<typeof effectiveBudget>[0] = {

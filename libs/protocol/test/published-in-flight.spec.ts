@@ -3,8 +3,10 @@
  * under.
  */
 import { generateIdentityKey } from '@secagg/crypto';
-import { roundConfigMessage } from '@secagg/schema/internal';
-import { type LocalFleet, roundToAbort, signDocument, verifyAnnouncement } from '../src/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { roundToAbort, verifyAnnouncement } from '../src/core/round/verified-round';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalFleet } from '../src/local/local-fleet';
 import { type Changes, distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -2,7 +2,7 @@
  * Handlers never mutate the state that they are given, even when they throw. This test checks every call in a complete
  * fleet history.
  */
-import { LocalFleet } from '../src/internal';
+import { LocalFleet } from '../src/local/local-fleet';
 import { runFullHistory } from './support/full-history';
 import { now, random } from './support/scenario';
 import { fingerprint } from './support/fingerprint';

@@ -2,10 +2,14 @@
  * Tests how the coordinator rejects a quarantined router, and how the router responds (docs/design/protocol.md,
  * "Collecting" and "Checks by a router").
  */
-import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { SecaggError, type Signed } from '@secagg/schema';
-import { quarantineMessage, signedMessage } from '@secagg/schema/internal';
-import { LocalFleet, type LocalRouter, quarantinedUntil, receiveQuarantine, signDocument } from '../src/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { quarantineMessage } from '@secagg/schema/internal/messages/round';
+import { quarantinedUntil, receiveQuarantine } from '../src/core/router/check-round';
+import { signDocument } from '../src/core/wire/documents';
+import { LocalFleet } from '../src/local/local-fleet';
+import { type LocalRouter } from '../src/local/local-router';
 import { convict } from './support/conviction';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, random, Scenario } from './support/scenario';

@@ -1,6 +1,6 @@
 /** Checks that the roles and the in-process classes draw their keys, seeds and noise from the platform's generator. */
 import { createClusterHash, type RandomBytes } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { findRandomSource, RANDOM_LENGTHS, withSeededPlatform } from '@secagg/test-support/platform-random';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {

@@ -3,25 +3,16 @@
  * coordinator.
  */
 import { type PartyId, type Signed, type Transcript } from '@secagg/schema';
-import {
-  headerMessage,
-  type Receipt,
-  type ReceiptEvidence,
-  receiptEvidenceMessage,
-  receiptMessage,
-  type Standing,
-} from '@secagg/schema/internal';
+import { type ReceiptEvidence, receiptEvidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { headerMessage, type Receipt, receiptMessage } from '@secagg/schema/internal/messages/round';
+import { type Standing } from '@secagg/schema/internal/messages/transcript';
 import { uniform } from '@secagg/test-support/random';
-import {
-  decisionProofOf,
-  inclusionProof,
-  listOfTranscript,
-  type LocalRouter,
-  receiptEvidence,
-  receiveContribution,
-  signDocument,
-  verifyReceiptEvidence,
-} from '../src/internal';
+import { receiptEvidence, verifyReceiptEvidence } from '../src/accountability/evidence/receipt-not-honoured';
+import { decisionProofOf } from '../src/accountability/proofs/decision-proof';
+import { inclusionProof, listOfTranscript } from '../src/accountability/proofs/inclusion-proof';
+import { receiveContribution } from '../src/core/coordinator/receive-contribution';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalRouter } from '../src/local/local-router';
 import { DecidedLists, even } from './support/decided-lists';
 import { MaliciousMember } from './support/malicious-member';
 import { catchCode, drawGroups, quietFleet, random, Scenario } from './support/scenario';

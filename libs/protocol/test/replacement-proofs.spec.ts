@@ -1,9 +1,10 @@
 /** Tests which rejected certificates still show a member that its epochs have been replaced. */
 import { generateIdentityKey } from '@secagg/crypto';
 import { type Epoch, type EpochCertificate } from '@secagg/schema';
-import { epochMessage } from '@secagg/schema/internal';
-import { signDocument, verifyEpoch, verifyFleet } from '../src/internal';
-import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { MAX_NUMBER_GAP, verifyEpoch } from '../src/core/epoch/verified-epoch';
+import { verifyFleet } from '../src/core/fleet/fleet-view';
+import { signDocument } from '../src/core/wire/documents';
 import { provesReplacement } from '../src/core/member/replacement';
 import { type Changes, nextDocuments } from './support/rosters';
 import { now, quietFleet, random } from './support/scenario';

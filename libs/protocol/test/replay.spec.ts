@@ -3,21 +3,15 @@
  * occur.
  */
 import { type Bytes } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
-import {
-  type CoordinatorEvent,
-  type CoordinatorState,
-  emptyCoordinator,
-  emptyMember,
-  emptyRouter,
-  evolveCoordinator,
-  evolveMember,
-  evolveRouter,
-  LocalFleet,
-  type MemberEvent,
-  type RouterEvent,
-  updateFleet,
-} from '../src/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { evolveCoordinator } from '../src/core/coordinator/role';
+import { type CoordinatorEvent, type CoordinatorState, emptyCoordinator } from '../src/core/coordinator/state';
+import { updateFleet } from '../src/core/fleet/update-fleet';
+import { evolveMember } from '../src/core/member/role';
+import { emptyMember, type MemberEvent } from '../src/core/member/state';
+import { evolveRouter } from '../src/core/router/role';
+import { emptyRouter, type RouterEvent } from '../src/core/router/state';
+import { LocalFleet } from '../src/local/local-fleet';
 import { runFullHistory } from './support/full-history';
 import { now, random } from './support/scenario';
 import { fingerprint } from './support/fingerprint';

@@ -3,22 +3,23 @@
  * would have to sign again.
  */
 import { type RoundNumber, type Signed } from '@secagg/schema';
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { announceRound } from '../src/core/coordinator/announce-round';
+import { epochInForce, startEpoch } from '../src/core/coordinator/epochs';
 import {
-  announceRound,
-  type CoordinatorEvent,
-  epochInForce,
-  evidenceOfSecondAnnouncement,
+  applyAnnounced,
   learnOfAnnouncement,
-  LocalCoordinator,
-  type LocalFleet,
-  resumeFromBackup,
-  runCommittee,
-  signDocument,
+  nextRoundNumber,
   type RestoredFrom,
-  startEpoch,
-} from '../src/internal';
-import { applyAnnounced, nextRoundNumber } from '../src/core/coordinator/numbering';
+  resumeFromBackup,
+} from '../src/core/coordinator/numbering';
+import { type CoordinatorEvent } from '../src/core/coordinator/state';
+import { evidenceOfSecondAnnouncement } from '../src/core/router/check-round';
+import { signDocument } from '../src/core/wire/documents';
+import { LocalCoordinator } from '../src/local/local-coordinator';
+import { type LocalFleet } from '../src/local/local-fleet';
+import { runCommittee } from '../src/local/local-member';
 import { catchCode, now, plan, quietFleet, Scenario } from './support/scenario';
 
 const HOUR_MS = 3_600_000;

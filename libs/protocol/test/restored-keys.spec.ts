@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,

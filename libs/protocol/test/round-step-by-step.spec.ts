@@ -3,9 +3,12 @@
  * and one member go offline along the way.
  */
 import { randomBytes } from 'node:crypto';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { auditTranscript } from '../src';
-import { type CommitteeDesk, LocalFleet, type LocalMember, roundOf, startEpoch } from '../src/internal';
+import { startEpoch } from '../src/core/coordinator/epochs';
+import { roundOf } from '../src/core/coordinator/state';
+import { LocalFleet } from '../src/local/local-fleet';
+import { type CommitteeDesk, type LocalMember } from '../src/local/local-member';
 
 const now = Date.UTC(2026, 0, 1);
 const closed = now + 1000;

@@ -1,7 +1,13 @@
 /** Tests the rounds that a router rejects even if the announcement is validly signed. */
 import { type FieldSpec, type FleetPolicy, type RoundConfig } from '@secagg/schema';
-import { openRoundMessage, requestNorm, roundConfigMessage, wordBitsFor } from '@secagg/schema/internal';
-import { evolveRouter, LocalFleet, type LocalFleetOptions, signDocument, worstCaseUnits } from '../src/internal';
+import { wordBitsFor } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { worstCaseUnits } from '../src/core/round/privacy';
+import { evolveRouter } from '../src/core/router/role';
+import { signDocument } from '../src/core/wire/documents';
+import { LocalFleet, type LocalFleetOptions } from '../src/local/local-fleet';
 import { MinimumRound, REQUESTS } from './support/minimum-round';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, plan, random, Scenario } from './support/scenario';

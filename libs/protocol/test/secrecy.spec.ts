@@ -3,10 +3,11 @@
  * one seed of each honest router, and for any candidate vector some keystream in its place explains everything that
  * they see, including the published sums. With t members, the vector can be recovered.
  */
-import { unpack, WordSum } from '@secagg/crypto/internal';
+import { unpack, WordSum } from '@secagg/crypto/internal/pad/words';
 import { type SubsetMask } from '@secagg/schema';
-import { contributionMessage } from '@secagg/schema/internal';
-import { type LocalMember, type OpenedViews } from '../src/internal';
+import { contributionMessage } from '@secagg/schema/internal/messages/round';
+import { type OpenedViews } from '../src/core/member/check-views';
+import { type LocalMember } from '../src/local/local-member';
 import { openedBy } from './support/open-round';
 import { quietFleet, random, Scenario } from './support/scenario';
 

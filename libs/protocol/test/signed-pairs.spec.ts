@@ -1,15 +1,16 @@
-import { type Forgery } from '@secagg/crypto/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { type RoundConfig } from '@secagg/schema';
-import { accumulate, buildWatchKeys, createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
-import {
-  buildContribution,
-  type LocalRouter,
-  type RoundPlan,
-  signDocument,
-  sumsOfRound,
-  verifyAnnouncement,
-  verifyEvidence,
-} from '../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { verifyEvidence } from '../src/accountability/evidence/verify-evidence';
+import { sumsOfRound } from '../src/cohorts/cohort-sums';
+import { type RoundPlan } from '../src/core/coordinator/announce-round';
+import { verifyAnnouncement } from '../src/core/round/verified-round';
+import { buildContribution } from '../src/core/router/contribute';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalRouter } from '../src/local/local-router';
 import { implausibility } from '../src/accountability/plausibility';
 import { getPeriodMinimum } from '../src/core/round/periods';
 import { estimateProvenBytes, fitParticipants } from '../src/core/verified-inputs/capacity';

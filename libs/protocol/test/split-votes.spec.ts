@@ -2,8 +2,8 @@
  * Split votes decide nothing, so an abort is requested only while it can still reach a quorum, and members vote `ready`
  * if they can.
  */
-import { workMessage } from '@secagg/schema/internal';
-import { type LocalMember } from '../src/internal';
+import { workMessage } from '@secagg/schema/internal/messages/work';
+import { type LocalMember } from '../src/local/local-member';
 import { quietFleet, Scenario } from './support/scenario';
 
 const TIMEOUT_MS = 20_000;

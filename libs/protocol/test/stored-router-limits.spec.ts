@@ -1,18 +1,18 @@
 /** Tests the verification of stored rounds whose proofs have limits per router, and of the evidence from them. */
-import { type InputTerms, verifiedWordBits } from '@secagg/crypto/internal';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { type RoundConfig } from '@secagg/schema';
-import { defaultFields, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { auditTranscript } from '../src';
 import { implausibility } from '../src/accountability/plausibility';
 import { computeProvenDeviation, readInputTerms } from '../src/core/verified-inputs/terms';
-import {
-  buildContribution,
-  type OpenedRound,
-  runCommittee,
-  signDocument,
-  verifyAnnouncement,
-  verifyEvidence,
-} from '../src/internal';
+import { verifyEvidence } from '../src/accountability/evidence/verify-evidence';
+import { type OpenedRound } from '../src/core/result/audited-round';
+import { verifyAnnouncement } from '../src/core/round/verified-round';
+import { buildContribution } from '../src/core/router/contribute';
+import { signDocument } from '../src/core/wire/documents';
+import { runCommittee } from '../src/local/local-member';
 import { announceWithRouterLimits } from './stored-rounds/router-limit-rounds';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 

@@ -2,12 +2,13 @@
  * With too few participants, a quorum aborts the round and nothing is opened. Routers recover their data and their
  * charge only on proof of that decision.
  */
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { type Decision } from '@secagg/schema';
-import { decisionMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { decisionMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { auditTranscript } from '../src';
-import { LocalFleet, voteAbort, worstCaseUnits } from '../src/internal';
-import { decidedSet } from '../src/core/member/vote';
+import { decidedSet, voteAbort } from '../src/core/member/vote';
+import { worstCaseUnits } from '../src/core/round/privacy';
+import { LocalFleet } from '../src/local/local-fleet';
 import { getMemberIndex, openedBy } from './support/open-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 import { forge } from './support/tamper';

@@ -1,5 +1,6 @@
 import { SecaggError } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { LocalFleet } from '../src/local/local-fleet';
 import { runCommittee } from '../src/local/local-member';

@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SecaggError } from '@secagg/schema';
 import { type Transitions } from '../src/core/role';
-import { coordinatorRole, memberRole, type MemberEvent, routerRole } from '../src/internal';
+import { coordinatorRole } from '../src/core/coordinator/role';
+import { memberRole } from '../src/core/member/role';
+import { type MemberEvent } from '../src/core/member/state';
+import { routerRole } from '../src/core/router/role';
 import { quietFleet, Scenario } from './support/scenario';
 
 const newFleet = () => quietFleet(4, 2, 5);

@@ -1,9 +1,13 @@
 /** The committee decrypts a model–task pair only if enough routers used it, whatever the coordinator does. */
-import { pack, unpack } from '@secagg/crypto/internal';
+import { pack, unpack } from '@secagg/crypto/internal/pad/words';
 import { type AnswerBody, type Bytes } from '@secagg/schema';
-import { type Answer, answerBodyMessage, answerMessage, findPresence } from '@secagg/schema/internal';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { type Answer, answerBodyMessage, answerMessage } from '@secagg/schema/internal/messages/round';
 import { auditTranscript } from '../src';
-import { evidenceOfLiars, type LocalCoordinator, settleAborted, verifyEvidence } from '../src/internal';
+import { verifyEvidence } from '../src/accountability/evidence/verify-evidence';
+import { evidenceOfLiars } from '../src/core/coordinator/standing';
+import { settleAborted } from '../src/core/router/settle';
+import { type LocalCoordinator } from '../src/local/local-coordinator';
 import { auditAfterPresence, auditPresence, runSteps } from '../src/auditor/audit-round';
 import { getRoundTimings } from '../src/core/coordinator/round-timings';
 import { MaliciousMember } from './support/malicious-member';

@@ -3,22 +3,23 @@
  * that proposes both, with help from t-1 members, gets at most one of them answered, however it presents them to the
  * honest members.
  */
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { type Decision, type MemberIndex, type Signed, type Vote } from '@secagg/schema';
-import { contributionMessage, decisionMessage, proposalMessage, reportMessage } from '@secagg/schema/internal';
 import {
-  answer,
-  decidedSet,
-  evolveMember,
-  type LocalMember,
-  type LocalRouter,
-  type MemberState,
-  type OpenedViews,
-  report,
-  signDocument,
-  verifyDecision,
-  voteReady,
-} from '../src/internal';
+  contributionMessage,
+  decisionMessage,
+  proposalMessage,
+  reportMessage,
+} from '@secagg/schema/internal/messages/round';
+import { answer } from '../src/core/member/answer';
+import { type OpenedViews } from '../src/core/member/check-views';
+import { evolveMember } from '../src/core/member/role';
+import { type MemberState } from '../src/core/member/state';
+import { decidedSet, report, voteReady } from '../src/core/member/vote';
+import { verifyDecision } from '../src/core/round/decision';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalMember } from '../src/local/local-member';
+import { type LocalRouter } from '../src/local/local-router';
 import { roundBinding } from '../src/core/round/verified-round';
 import { getVoteSecret } from './support/malicious-member';
 import { getMemberIndex, openedBy, getViews } from './support/open-round';

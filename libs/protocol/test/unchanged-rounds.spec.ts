@@ -1,7 +1,7 @@
 /** Optional extensions, such as verified inputs, must not change a round that does not use them. */
 import { createHash } from 'node:crypto';
 import { type RandomBytes, transcriptMessage } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { plan, quietFleet, Scenario } from './support/scenario';
 
 const digest = (parts: readonly Uint8Array[]): string =>

@@ -1,6 +1,8 @@
 /** Tests how a router handles rounds whose outcome it never receives. */
-import { chargeEndMs } from '../src/core/round/privacy';
-import { decisionProofOf, routerRole, settleByProof, settleUndecided, worstCaseUnits } from '../src/internal';
+import { chargeEndMs, worstCaseUnits } from '../src/core/round/privacy';
+import { decisionProofOf } from '../src/accountability/proofs/decision-proof';
+import { routerRole } from '../src/core/router/role';
+import { settleByProof, settleUndecided } from '../src/core/router/settle';
 import { now, plan, quietFleet, Scenario } from './support/scenario';
 
 const DAY_MS = 86_400_000;

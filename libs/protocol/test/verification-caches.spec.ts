@@ -1,8 +1,13 @@
 /** Warms each cache or shortcut that skips a verification, and then alters every field of the cached value in turn. */
 import { type Signed } from '@secagg/schema';
-import { attestedOutcomeMessage, decisionMessage, rosterMessage } from '@secagg/schema/internal';
-import { merkleRoot } from '@secagg/crypto/internal';
-import { decidedSet, EarlyViews, openViews, signDocument, verifyFleet, viewChecker } from '../src/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { decisionMessage } from '@secagg/schema/internal/messages/round';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
+import { merkleRoot } from '@secagg/crypto/internal/transcript/merkle';
+import { verifyFleet } from '../src/core/fleet/fleet-view';
+import { EarlyViews, openViews, viewChecker } from '../src/core/member/check-views';
+import { decidedSet } from '../src/core/member/vote';
+import { signDocument } from '../src/core/wire/documents';
 import { verifyAttestedOutcome } from '../src/accountability/proofs/attested-outcome';
 import { verifyDecidedRound } from '../src/accountability/proofs/decision-proof';
 import { auditAfterPresence, runSteps } from '../src/auditor/audit-round';

@@ -1,33 +1,28 @@
-import { boxPlaintext, type Forgery, InputProofs } from '@secagg/crypto/internal';
+import { boxPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { type Forgery, InputProofs } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { type ClusterPolicy, type MemberIndex, type Report, type RoundConfig } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type Evidence, evidenceMessage } from '@secagg/schema/internal/messages/evidence';
 import {
-  accumulate,
-  buildSignedFields,
   contributionMessage,
-  createSignedLayout,
-  defaultFields,
-  type Evidence,
-  evidenceMessage,
   headerMessage,
   memberViewsMessage,
   reportMessage,
   roundConfigMessage,
-} from '@secagg/schema/internal';
-import {
-  auditFiles,
-  buildContribution,
-  configHash,
-  type LocalFleetOptions,
-  type LocalRouter,
-  openViews,
-  publishedResult,
-  report,
-  type RoundPlan,
-  signDocument,
-  splitTranscript,
-  verifyAnnouncement,
-  verifyEvidence,
-} from '../src/internal';
+} from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { verifyEvidence } from '../src/accountability/evidence/verify-evidence';
+import { auditFiles, splitTranscript } from '../src/auditor/transcript-files';
+import { type RoundPlan } from '../src/core/coordinator/announce-round';
+import { openViews } from '../src/core/member/check-views';
+import { report } from '../src/core/member/vote';
+import { publishedResult } from '../src/core/result/published-result';
+import { configHash, verifyAnnouncement } from '../src/core/round/verified-round';
+import { buildContribution } from '../src/core/router/contribute';
+import { signDocument } from '../src/core/wire/documents';
+import { type LocalFleetOptions } from '../src/local/local-fleet';
+import { type LocalRouter } from '../src/local/local-router';
 import { disputedRouters } from '../src/core/coordinator/disputes';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 

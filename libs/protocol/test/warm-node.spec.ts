@@ -1,6 +1,6 @@
 /** A node reuses its decoded epoch and a compiled schema. Neither may hide a change from a check. */
 import { type Bytes, type OpenRound } from '@secagg/schema';
-import { openRoundMessage } from '@secagg/schema/internal';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
 import { TINY_FLEET } from './support/owners-fleet';
 

@@ -1,5 +1,5 @@
 /** A member of the aggregator classes opens its boxes before it can check the signed list of contributions. */
-import { memberViewsMessage } from '@secagg/schema/internal';
+import { memberViewsMessage } from '@secagg/schema/internal/messages/round';
 import { checkClosing } from '../src/core/member/check-views';
 import { type CommitteeDesk } from '../src/local/local-member';
 import { catchCode, quietFleet, Scenario } from './support/scenario';

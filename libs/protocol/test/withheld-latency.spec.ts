@@ -1,13 +1,18 @@
 /** Checks the kinds of round in which `latency_samples` needs special treatment. */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { defaultFields, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
+import { encodeAndReport } from '@secagg/schema/internal/layout/signal-report';
+import { sumRequestSignal } from '@secagg/schema/internal/signal/totals';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import {
   auditTranscript,
   createSecureAggregationKeys,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '../src/internal';
+import { type OpenedRound } from '../src/core/result/audited-round';
+import { publishedResult } from '../src/core/result/published-result';
+import { LocalFleet } from '../src/local/local-fleet';
+import { runCommittee } from '../src/local/local-member';
 import { announceGroups } from './stored-rounds/announce-groups';
 
 const NOW = Date.UTC(2026, 0, 1);

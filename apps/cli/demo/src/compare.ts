@@ -1,7 +1,8 @@
 /** Compares each number in the aggregate with its true value. */
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal, type Measure } from '@secagg/schema';
-import { isPlaceholder, SIGNAL_MEASURES } from '@secagg/schema/internal';
+import { isPlaceholder } from '@secagg/schema/internal/layout/decode';
+import { SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
 
 const COMPARED: readonly Measure[] = ['total_samples', ...SIGNAL_MEASURES.map(({ mean }) => mean)];
 

@@ -1,18 +1,19 @@
 /** A temporary fleet for one demo run: its documents, keys and configuration files, and one process per party. */
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { atRest } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { clusterTerms, type Identity } from '@secagg/protocol/internal';
+import { clusterTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { forEachConcurrently } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
 import {
-  DAY_MS,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
-  type Role,
   SIGNED_ROUND_VERSION,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { cleanUpOnExit } from '@secagg/fixtures/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';

@@ -3,7 +3,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
-import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
 import { eventually } from '@secagg/test-support/wait';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';

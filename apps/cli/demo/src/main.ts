@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { exitAfterOutput, runTool } from '@secagg/sandbox/command-line';
 import { runAttackDemo } from './attack/attack-demo';
 import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';

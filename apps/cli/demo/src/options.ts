@@ -1,7 +1,8 @@
 import { type ColumnMap, COLUMNS_OPTION, parseColumnMap } from '@secagg/call-logs';
-import { tolerance } from '@secagg/crypto/internal';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { getErrorMessage, getInstalledCommand } from '@secagg/host';
+import { tolerance } from '@secagg/crypto/internal/replication/committee';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { getErrorMessage } from '@secagg/host/faults';
+import { getInstalledCommand } from '@secagg/host/installed-command';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { InvalidArgumentError } from 'commander';
 

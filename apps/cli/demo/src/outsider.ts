@@ -1,6 +1,9 @@
 /** Shows how the demo's coordinator treats a contribution from a router that is not on the roster. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound, type PartyId, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { type Demo } from './run-round';

@@ -2,7 +2,10 @@
 import { epsilonToRho } from '@secagg/dp-noise';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { buildSignedFields, costPerToken, getSignedBounds, KNOTS, SIGNAL_MEASURES } from '@secagg/schema/internal';
+import { KNOTS } from '@secagg/schema/internal/layout/histogram';
+import { buildSignedFields, getSignedBounds } from '@secagg/schema/internal/layout/signed-layout';
+import { SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { costPerToken } from '@secagg/schema/internal/signal/request-values';
 import { type DemoOptions } from './options';
 import { choosePairTerms, type PairChoices } from './signed-pairs';
 

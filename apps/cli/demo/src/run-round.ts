@@ -2,7 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { auditTranscript, type PublishedResult } from '@secagg/protocol';
-import { auditFiles, publishedResult, screenResult, splitTranscript } from '@secagg/protocol/internal';
+import { auditFiles, splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { screenResult } from '@secagg/protocol/internal/local/screen-result';
 import {
   type FederatedRewardSignal,
   type RewardObservation,
@@ -10,7 +12,7 @@ import {
   SecaggError,
   type Transcript,
 } from '@secagg/schema';
-import { voteBodyMessage } from '@secagg/schema/internal';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { compareSignals, type Comparison, findProblems } from './compare';
 import { type DemoFleet } from './demo-fleet';
 import { type DemoOptions } from './options';

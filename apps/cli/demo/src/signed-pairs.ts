@@ -3,22 +3,17 @@
  * they stay within a limit per pair, each pair has a quota, and a pair is decrypted only if enough routers used it.
  */
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
-import { estimateProvenBytes } from '@secagg/protocol/internal';
+import { estimateProvenBytes } from '@secagg/protocol/internal/core/verified-inputs/capacity';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, type RoundConfig, signalKey } from '@secagg/schema';
-import {
-  chooseOwnLimits,
-  costPerToken,
-  countListedPairs,
-  countOutputTokens,
-  createSignedLayout,
-  fitsQuotas,
-  REQUESTS_PER_PAIR,
-  SCORES_PER_PAIR,
-  type SignedLayout,
-  type SignedPairs,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { chooseOwnLimits } from '@secagg/schema/internal/layout/own-limits';
+import { fitsQuotas } from '@secagg/schema/internal/layout/quotas';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { countListedPairs, REQUESTS_PER_PAIR, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { costPerToken } from '@secagg/schema/internal/signal/request-values';
+import { countOutputTokens } from '@secagg/schema/internal/signal/token-counts';
 import { type DemoOptions } from './options';
 
 export interface PairTerms {

@@ -6,7 +6,7 @@ import {
   signalFromObservations,
   type SignalHeader,
 } from '@secagg/schema';
-import { type SignedLayout } from '@secagg/schema/internal';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 /** Assigns row i to router i mod R, and splits each router's rows into consecutive parts, one per round. */
 export function splitRows(

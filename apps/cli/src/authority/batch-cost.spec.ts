@@ -2,9 +2,10 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askToEnrol, askToRenew, verifyFleet } from '@secagg/protocol/internal';
+import { askToEnrol, askToRenew } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { AuthorityCopy } from '../../test/support/authority-copy';
 import { json } from '../../test/support/secagg';

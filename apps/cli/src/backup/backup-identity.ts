@@ -1,6 +1,6 @@
 /** Reads the identity of a coordinator's database from a backup, because the database can change at any moment. */
 import { spawnSync } from 'node:child_process';
-import { type DatabaseIdentity, IDENTITY_ROW } from '@secagg/host';
+import { type DatabaseIdentity, IDENTITY_ROW } from '@secagg/host/backups/backup-files';
 import { selectColumn } from '@secagg/journal/sqlite';
 import { CommandError } from '../base/output';
 import { detectBackupFormat, withDatabase } from './data-directory';

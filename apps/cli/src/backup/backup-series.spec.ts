@@ -1,7 +1,8 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { type DatabaseIdentity, databaseReplaced, listBackups, listLostBackups } from '@secagg/host';
+import { databaseReplaced } from '@secagg/host/backups/backup-conditions';
+import { type DatabaseIdentity, listBackups, listLostBackups } from '@secagg/host/backups/backup-files';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { addBackup } from './backup-series';
 

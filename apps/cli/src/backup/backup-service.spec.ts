@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listBackups, readServiceState } from '@secagg/host';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { listBackups } from '@secagg/host/backups/backup-files';
+import { readServiceState } from '@secagg/host/backups/backup-service';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { CommandError } from '../base/output';
 import { addBackup } from './backup-series';
 import { BackupService } from './backup-service';

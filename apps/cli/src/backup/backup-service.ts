@@ -1,9 +1,10 @@
 /** The service `backup` of deploy/compose/coordinator.yml, which repeats the daily job because Compose has no timer. */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { pause } from '@secagg/coordinator-api';
-import { listBackups, readServiceState, writeServiceState } from '@secagg/host';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { listBackups } from '@secagg/host/backups/backup-files';
+import { readServiceState, writeServiceState } from '@secagg/host/backups/backup-service';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { ignoreHangup } from '../base/hangup';
 import { CommandError } from '../base/output';
 import { backUpDatabase, printFailure } from './daily-backup';

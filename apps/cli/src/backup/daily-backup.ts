@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { pause } from '@secagg/coordinator-api';
-import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host/database-record';
 import * as z from 'zod';
 import { describeFailure } from '../base/failure';
 import { CommandError } from '../base/output';

@@ -3,7 +3,7 @@ import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { listOpenFiles, needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import { secagg } from '../../test/support/secagg';
 import { makeBackup, restoreBackup } from './data-directory';

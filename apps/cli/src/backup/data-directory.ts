@@ -8,7 +8,9 @@
 import { chmodSync, copyFileSync, existsSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { type DatabaseSync } from 'node:sqlite';
-import { fillAtomically, nextIdentityFile, shellQuote } from '@secagg/host';
+import { fillAtomically } from '@secagg/host/disk';
+import { nextIdentityFile } from '@secagg/host/identity-file';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { openSqlite, selectColumn } from '@secagg/journal/sqlite';
 import { copyOwner, makeDirectory, checkFilePath } from '../base/files';
 import { addWarnings, CommandError, UsageError } from '../base/output';

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { readLimitedFile } from '@secagg/host';
+import { readLimitedFile } from '@secagg/host/limited-read';
 import { type DatabaseUrl, disablesTls, PostgresClient } from '@secagg/postgres';
 
 type Environment = Readonly<Record<string, string | undefined>>;

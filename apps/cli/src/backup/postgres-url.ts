@@ -1,5 +1,5 @@
 /** The PostgreSQL connection settings from `DATABASE_URL`, for this process and for PostgreSQL's client tools. */
-import { ConfigError } from '@secagg/host';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 import {
   adviseOnPassword,
   checkDatabaseUrl,

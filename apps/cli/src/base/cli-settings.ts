@@ -1,4 +1,4 @@
-import { commonVariables, type Environment, readSettings } from '@secagg/host';
+import { commonVariables, type Environment, readSettings } from '@secagg/host/settings/read-settings';
 import * as z from 'zod';
 
 export const cliSchema = z.strictObject({

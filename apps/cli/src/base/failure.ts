@@ -1,13 +1,8 @@
 /** Maps a command's error to a stable code, a message and an exit status. */
 import { DpNoiseError } from '@secagg/dp-noise';
-import {
-  describeDeniedAccess,
-  exitCodes,
-  FileTooLargeError,
-  toHostFault,
-  HostFault,
-  InvalidValueError,
-} from '@secagg/host';
+import { exitCodes, FileTooLargeError, toHostFault, HostFault } from '@secagg/host/faults';
+import { describeDeniedAccess } from '@secagg/host/file-owner';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { SecaggError } from '@secagg/schema';
 import { CommandError, UsageError } from './output';
 

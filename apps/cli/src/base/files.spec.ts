@@ -3,7 +3,7 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, s
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectMode, needsPosix } from '@secagg/test-support/platform';
-import { readLogins } from '@secagg/host';
+import { readLogins } from '@secagg/host/public-files';
 import { type PartyId } from '@secagg/schema';
 import { lockedBy } from '@secagg/test-support/lock';
 import { json, secagg } from '../../test/support/secagg';

@@ -1,22 +1,16 @@
 import { chmodSync, chownSync, closeSync, existsSync, openSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type DatabaseSync } from 'node:sqlite';
-import { pause } from '@secagg/coordinator-api';
-import {
-  createDirectories,
-  exitCodes,
-  findOwnerToCopy,
-  readLimitedFile,
-  toHostFault,
-  HostFault,
-  parseJsonFile,
-  InvalidValueError,
-  readKeyFile,
-  decodeTextFile,
-  writeAtomically,
-} from '@secagg/host';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { createDirectories, findOwnerToCopy, writeAtomically } from '@secagg/host/disk';
+import { exitCodes, toHostFault, HostFault } from '@secagg/host/faults';
+import { readKeyFile } from '@secagg/host/key-file';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { parseJsonFile, decodeTextFile } from '@secagg/host/settings/text-file';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { openSqlite } from '@secagg/journal/sqlite';
-import { createTextDecoder, decodeHexKey } from '@secagg/schema/internal';
+import { decodeHexKey } from '@secagg/schema/internal/key-text';
+import { createTextDecoder } from '@secagg/schema/internal/text-encoding';
 import { CommandError, UsageError } from './output';
 
 /** Returns true if a file exists and is not empty. An interrupted command or a full disk can leave an empty file. */

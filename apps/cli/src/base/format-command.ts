@@ -1,4 +1,4 @@
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { toFlag } from './parse';
 
 /** Formats a command that the user can paste into a shell. Omits the options whose value is undefined. */

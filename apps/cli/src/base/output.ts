@@ -1,4 +1,4 @@
-import { type TypedCommand } from '@secagg/host';
+import { type TypedCommand } from '@secagg/host/typed-command';
 
 /** A command's standard output and standard error. */
 export interface Output {

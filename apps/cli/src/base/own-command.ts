@@ -1,4 +1,5 @@
-import { type Environment, getInstalledCommand } from '@secagg/host';
+import { getInstalledCommand } from '@secagg/host/installed-command';
+import { type Environment } from '@secagg/host/settings/read-settings';
 
 /** Root sets this variable for a command that it runs as another user, if the user's next commands need `sudo`. */
 export const SUDO_VARIABLE = 'RUN_THROUGH_SUDO';

@@ -1,8 +1,8 @@
 /** Parsers for option values. Each rejects invalid input with a description of what it expects. */
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { expandHome, InvalidValueError, plainText, splitList } from '@secagg/host';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { expandHome, InvalidValueError, plainText, splitList } from '@secagg/host/settings/text-value';
 import { SecaggError } from '@secagg/schema';
-import { decodeHexKey } from '@secagg/schema/internal';
+import { decodeHexKey } from '@secagg/schema/internal/key-text';
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { UsageError } from './output';

@@ -1,7 +1,7 @@
 /** Runs a command as the user that the resolver has selected, before the command opens any file. See ADR 272. */
 import { chownSync, lstatSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { tolerateClosedOutput } from '@secagg/host';
+import { tolerateClosedOutput } from '@secagg/host/closed-output';
 import { describeFailure } from '../base/failure';
 import { createOwnerError } from '../installer/accounts';
 import { EXECUTABLE } from '../system/layout';

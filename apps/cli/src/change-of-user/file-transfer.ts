@@ -18,7 +18,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isSystemdCredential, readOpenFile, writeAtomically } from '@secagg/host';
+import { writeAtomically } from '@secagg/host/disk';
+import { isSystemdCredential } from '@secagg/host/key-file';
+import { readOpenFile } from '@secagg/host/limited-read';
 import { checkOutputFile, isStreamPath } from '../base/files';
 import { type Account } from '../system/machine';
 import { CommandError } from '../base/output';

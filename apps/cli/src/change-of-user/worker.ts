@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { type Duplex, type Readable } from 'node:stream';
-import { type Environment } from '@secagg/host';
+import { type Environment } from '@secagg/host/settings/read-settings';
 import { type Account } from '../system/machine';
 import { CommandError, type Output } from '../base/output';
 import { RUN_AS_WORKER } from '../base/executables';

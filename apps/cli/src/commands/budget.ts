@@ -1,5 +1,5 @@
 /** The `budget` commands, which read the privacy spending from the ledger of a node or a coordinator. */
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
 import { command, group } from './command';
 import { delta, positiveCount } from '../base/parse';
 import { nodeArgument, tokenFile } from '../requests/clients';

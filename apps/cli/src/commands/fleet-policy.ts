@@ -1,5 +1,5 @@
 /** The `fleet policy` command. */
-import { OPTION_TERMS } from '@secagg/protocol/internal';
+import { OPTION_TERMS } from '@secagg/protocol/internal/policy/all-terms';
 import { command } from './command';
 import { clusterName, findOnlyCluster } from '../fleet-directory/fleet-lookup';
 import { addWarnings, UsageError } from '../base/output';

@@ -2,14 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Signed } from '@secagg/schema';
-import {
-  certificateMessage,
-  freshnessMessage,
-  freshnessProofMessage,
-  policyMessage,
-  rosterMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessMessage, freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { json, secagg } from '../../test/support/secagg';
 
 let folder: string;

@@ -1,5 +1,5 @@
 /** The `fleet show` command, which lists the documents that the authority has signed and their validity periods. */
-import { describePairs } from '@secagg/protocol/internal';
+import { describePairs } from '@secagg/protocol/internal/policy/describe-terms';
 import { command } from './command';
 import { CommandResult } from '../base/output';
 import { fleetOverview, type Overview, line, formatCertificate } from '../authority/membership/overview';

@@ -3,8 +3,10 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectMode, needsPosix } from '@secagg/test-support/platform';
-import { signDocument, verifyFleet } from '@secagg/protocol/internal';
-import { policyMessage, signedMessage } from '@secagg/schema/internal';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 import { FleetDirectory } from '../fleet-directory/fleet-directory';

@@ -2,8 +2,8 @@
  * The `fleet` commands, run by the fleet authority. Signing works offline; `publish` needs the network but no private
  * key.
  */
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { type Role } from '@secagg/schema/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
 import { signNextRoster } from '../authority/signing/documents';
 import { command, group } from './command';
 import { signRequests } from '../authority/membership/approval-steps';

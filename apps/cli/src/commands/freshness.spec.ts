@@ -7,14 +7,15 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectMode } from '@secagg/test-support/platform';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import {
   freshnessOf,
   takeFreshness,
   type VerifiedFreshness,
-  verifyFleet,
   verifyFreshness,
-} from '@secagg/protocol/internal';
-import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal/core/fleet/freshness';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../test/support/secagg';

@@ -3,7 +3,7 @@
  * or a schema, because the overview would then load it.
  */
 import { existsSync } from 'node:fs';
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { Command, CommanderError } from 'commander';
 import { version } from '../../package.json';
 import { MANUAL_PATH } from '../base/deploy-files';

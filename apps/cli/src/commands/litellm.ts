@@ -1,7 +1,9 @@
 /** `secagg litellm init` installs the hook that connects a LiteLLM proxy to its node. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { ConfigError, formatHookVariables, getGatewayUrl, readLimitedFile } from '@secagg/host';
+import { formatHookVariables, getGatewayUrl } from '@secagg/host/gateway-lines';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 import { command, group } from './command';
 import { replaceFile } from '../base/files';
 import { HOOK_PATH } from '../base/deploy-files';

@@ -1,6 +1,6 @@
 /** The `login` commands, which manage dashboard logins in a coordinator's `loginsFile`. */
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { type LoginRole, loginRoles } from '@secagg/host';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { type LoginRole, loginRoles } from '@secagg/host/public-files';
 import { command, group } from './command';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 import { CommandError } from '../base/output';

@@ -10,7 +10,8 @@ import {
   type LogShape,
   SAMPLE_LOG,
 } from '@secagg/sandbox/generated-log';
-import { DAY_MS, DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { json, onTerminal, secagg } from '../../test/support/secagg';
 import { type Preview, type PreviewedPair } from '../preview/report';
 

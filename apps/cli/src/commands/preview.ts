@@ -1,7 +1,7 @@
 /** The `preview` command, which shows what a fleet would publish for some routers' logs. */
 import { setFlagsFromString } from 'node:v8';
-import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { ASSUMED_ROUTERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Command as Commander } from 'commander';
 import { parseNodeNames, parseRouters } from '../authority/init/node-defaults';
 import { addTermOptions, deltaOption, ownersOption } from '../authority/policy/policy-options';

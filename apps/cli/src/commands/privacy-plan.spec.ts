@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, decodeSums, buildSignedFields, createSignedLayout, requestNorm } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { json, secagg } from '../../test/support/secagg';
 
 interface PrivacyPlan {

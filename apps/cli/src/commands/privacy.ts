@@ -3,8 +3,9 @@
  * weaker terms. A calculation rejects inputs without a meaningful result with an error code.
  */
 import { DpNoiseError, epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA, privacyOfSum } from '@secagg/dp-noise/internal';
-import { parseRoutersPerPair } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { privacyOfSum } from '@secagg/dp-noise/internal/accountant/sum-of-gaussians';
+import { parseRoutersPerPair } from '@secagg/protocol/internal/policy/terms/pair-minimum';
 import { command, group } from './command';
 import { type CommandOutput, ErrorReport } from '../base/output';
 import { count, delta, number, oneOf, positive, positiveCount, rejectValue, wordList } from '../base/parse';

@@ -4,19 +4,18 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  decisionProofOf,
-  evidenceOfTwo,
-  inclusionProof,
-  listOfTranscript,
-  LocalFleet,
-  receiptEvidence,
-  receiveContribution,
-  runCommittee,
-  signDocument,
-} from '@secagg/protocol/internal';
+import { receiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { evidenceOfTwo } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { decisionProofOf } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { inclusionProof, listOfTranscript } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { receiveContribution } from '@secagg/protocol/internal/core/coordinator/receive-contribution';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type Signed } from '@secagg/schema';
-import { decisionProofMessage, defaultFields, receiptMessage } from '@secagg/schema/internal';
+import { receiptMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 

@@ -3,7 +3,9 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterHash, type RoundNumber } from '@secagg/schema';
-import { operatorRequestMessage, roundStatusMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 

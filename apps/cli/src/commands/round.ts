@@ -1,6 +1,8 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { getVectorShape, isFinalPhase, roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { getVectorShape } from '@secagg/schema/internal/layout/vector';
+import { roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { command, group } from './command';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 import { CommandError } from '../base/output';

@@ -1,7 +1,7 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
 import { basename } from 'node:path';
-import { shellQuote } from '@secagg/host';
-import { type InvitationToken } from '@secagg/schema/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type InvitationToken } from '@secagg/schema/internal/messages/fleet';
 import { signNextRoster } from '../authority/signing/documents';
 import { EXECUTABLE } from '../system/layout';
 import { command, group } from './command';

@@ -2,10 +2,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sealedIdentityLength } from '@secagg/crypto/internal';
-import { readIdentityFile, readPublicKey, readStoreKey, takeStoreKey } from '@secagg/host';
+import { sealedIdentityLength } from '@secagg/crypto/internal/at-rest';
+import { readIdentityFile, readStoreKey, takeStoreKey } from '@secagg/host/identity-file';
+import { readPublicKey } from '@secagg/host/public-files';
 import { decodeAuthorityKey } from '@secagg/protocol';
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { readProxyKey } from '../doctor/litellm-proxy';
 import { readSecret } from '../base/files';

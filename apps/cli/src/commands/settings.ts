@@ -1,5 +1,5 @@
 /** Lists the CLI's own environment variables. Services list theirs with `--settings`. */
-import { settingRows } from '@secagg/host';
+import { settingRows } from '@secagg/host/settings/read-settings';
 import { command } from './command';
 import { cliSchema, cliVariables } from '../base/cli-settings';
 import { OPERATION_FORMS } from '../terminal/forms/operations';

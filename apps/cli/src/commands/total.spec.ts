@@ -5,15 +5,14 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { LocalFleet, runCommittee, signTotal, verifyCohortRound } from '@secagg/protocol/internal';
+import { signTotal, verifyCohortRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type CohortRound, type PartyId } from '@secagg/schema';
-import {
-  attestedOutcomeMessage,
-  cohortRoundMessage,
-  type CohortSums,
-  defaultFields,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { cohortRoundMessage, type CohortSums } from '@secagg/schema/internal/messages/total';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 

@@ -1,23 +1,24 @@
 /** Creates and seals a party's signing keys, and rotates the store key that seals them. */
 import { existsSync } from 'node:fs';
 import { type AtRest, generateIdentityKey, wipe } from '@secagg/crypto';
-import { identityPublicKey, openIdentityKey, sealIdentityKey } from '@secagg/crypto/internal';
+import { openIdentityKey, sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
 import {
   isSealedKey,
   nextIdentityFile,
   previousStoreKeyFile,
   promoteNextIdentity,
-  readKeyFile,
-  readLimitedFile,
   readStoreKey,
   replaceKeyFile,
   systemRandom,
   wipeStoreKey,
   writeNextIdentity,
-} from '@secagg/host';
-import { hex, sameBytes } from '@secagg/protocol/internal';
+} from '@secagg/host/identity-file';
+import { readKeyFile } from '@secagg/host/key-file';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { hex, sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { readSecret, writeSecret, checkFilePath, withFileLock } from '../base/files';
 import { CommandError, UsageError } from '../base/output';
 import { checkOldKeyUnused } from './key-promotion';

@@ -1,15 +1,9 @@
 /** Manages the tokens that give access to a coordinator's dashboard. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import {
-  formatSuggestion,
-  hashToken,
-  loginLine,
-  type LoginRole,
-  parseLogins,
-  readLogins,
-  systemRandom,
-} from '@secagg/host';
+import { systemRandom } from '@secagg/host/identity-file';
+import { hashToken, loginLine, type LoginRole, parseLogins, readLogins } from '@secagg/host/public-files';
+import { formatSuggestion } from '@secagg/host/settings/text-value';
 import { makeDirectory, readText, replaceFile, withFileLock } from '../base/files';
 import { CommandError } from '../base/output';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import { operatorRequestMessage } from '@secagg/schema/internal';
+import { operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
 import { isWiped } from '@secagg/test-support/memory';
 import { withSeededPlatform } from '@secagg/test-support/platform-random';
 import { random } from '@secagg/test-support/random';
@@ -38,8 +38,14 @@ function mockKeySources(module: string, ...names: string[]): object {
   return { ...actual, ...Object.fromEntries(names.map((name) => [name, record(name)])) };
 }
 jest.mock('@secagg/crypto', () => mockKeySources('@secagg/crypto', 'generateIdentityKey'));
-jest.mock('@secagg/crypto/internal', () => mockKeySources('@secagg/crypto/internal', 'openIdentityKey'));
-jest.mock('@secagg/host', () => mockKeySources('@secagg/host', 'readStoreKey', 'takeStoreKey', 'readIdentityFile'));
+jest.mock('@secagg/crypto/internal/at-rest', () =>
+  mockKeySources('@secagg/crypto/internal/at-rest', 'openIdentityKey'),
+);
+jest.mock('@secagg/host/identity-file', () =>
+  mockKeySources('@secagg/host/identity-file', 'readStoreKey', 'takeStoreKey', 'readIdentityFile'),
+);
+// A spec can spy only on the exports of a mock.
+jest.mock('@secagg/host/limited-read', () => mockKeySources('@secagg/host/limited-read'));
 jest.mock('../base/files', () => mockKeySources('../base/files', 'readSecret'));
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
@@ -173,7 +179,7 @@ it('wipes a new online key after it has written the file', () => {
 
 it("wipes the copy of the next key's file that a rotation compares", async () => {
   await createNextIdentity(file, { target: findTarget() });
-  const read = jest.spyOn(jest.requireMock('@secagg/host'), 'readLimitedFile');
+  const read = jest.spyOn(jest.requireMock('@secagg/host/limited-read'), 'readLimitedFile');
   await expect(createNextIdentity(file, { target: findTarget(), coordinator })).rejects.toThrow('offline');
   const { calls, results } = read.mock;
   read.mockRestore();

@@ -1,6 +1,8 @@
 /** Checks the coordinator's daily backup, if its timer is installed. */
 import { existsSync } from 'node:fs';
-import { backupOverdue, getErrorMessage, isBackupTimerEnabled, readBackupTimer } from '@secagg/host';
+import { backupOverdue } from '@secagg/host/backups/backup-conditions';
+import { isBackupTimerEnabled, readBackupTimer } from '@secagg/host/backups/backup-timer';
+import { getErrorMessage } from '@secagg/host/faults';
 import { BACKUP_SERVICE, BACKUP_TIMER, UNIT_DIRECTORY } from '../system/layout';
 import { getLocalMachine } from '../system/local-machine';
 import { type Machine } from '../system/machine';

@@ -1,6 +1,6 @@
 /** Declares what `secagg doctor` can find in a service's setup. Any severity above `note` is a fault. */
-import { defineCondition } from '@secagg/conditions';
-import { settingName } from '@secagg/host';
+import { defineCondition } from '@secagg/conditions/condition';
+import { settingName } from '@secagg/host/settings/setting';
 
 /** The party that runs the service. */
 export type Owner = 'node_owner' | 'operator';

@@ -1,28 +1,25 @@
 /** Checks the coordinator, and this party against the fleet's documents. */
 import { CoordinatorClient, type Overview } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import {
-  CONTACT_CONDITIONS,
-  contactProblem,
-  readCertificates,
-  readCoordinatorTrust,
-  ReceivedCertificates,
-  settingName,
-  toFleetCondition,
-} from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { CONTACT_CONDITIONS } from '@secagg/host/contact-conditions';
+import { contactProblem } from '@secagg/host/contact-problem';
+import { toFleetCondition } from '@secagg/host/fleet-conditions';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
+import { readCertificates } from '@secagg/host/public-files';
+import { settingName } from '@secagg/host/settings/setting';
+import { ReceivedCertificates } from '@secagg/host/tls/tls-expiry';
 import {
   certificateProblem,
   clusterUnknown,
   documentProblems,
-  type FleetView,
-  freshnessOf,
-  type Identity,
   nameProblems,
-  signRead,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/fleet-problems';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { freshnessOf } from '@secagg/protocol/internal/core/fleet/freshness';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied } from '@secagg/schema/internal';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
 import { listFleetProblems, listFleetRoles } from '../status/problems';
 import { findReaderKeys } from '../requests/reader-keys';
 import { type SetUp as ServiceSetUp } from '../node/local-set-up';

@@ -1,4 +1,4 @@
-import { type Due } from '@secagg/coordinator-api';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
 import { findTarget } from '../../test/support/find-target';
 import { buildReport, toReportedFindings } from './finding';
 

@@ -1,14 +1,9 @@
 /** The results of the doctor's checks, and the report that lists them. */
-import { type Due } from '@secagg/coordinator-api';
-import {
-  type Actor,
-  type Condition,
-  formatAction,
-  getVerdict,
-  renderCondition,
-  type Verdict,
-} from '@secagg/conditions';
-import { shellQuote } from '@secagg/host';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { type Actor, type Condition } from '@secagg/conditions/condition';
+import { formatAction, renderCondition } from '@secagg/conditions/render';
+import { getVerdict, type Verdict } from '@secagg/conditions/verdict';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { CommandResult, ExitWithStatus } from '../base/output';
 import { formatProblem } from '../status/problem-lines';
 import { OWNERS, withExecutable } from '../status/problems';

@@ -2,7 +2,7 @@
  * Declares what `secagg doctor --litellm` can find. No text quotes the proxy's error messages, because those can
  * contain parts of the caller's key or of a provider's key.
  */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 
 export const KEY_ADVICE = 'set LITELLM_KEY, or pass --litellm-key-file';
 

@@ -1,8 +1,9 @@
 /** Sends the doctor's requests to a LiteLLM proxy. */
 import { randomUUID } from 'node:crypto';
-import { type Condition } from '@secagg/conditions';
-import { ConnectionPool, parseServiceUrl } from '@secagg/coordinator-api';
-import { readKeyText } from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { ConnectionPool } from '@secagg/coordinator-api/connection/connection-pool';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { readKeyText } from '@secagg/host/key-file';
 import { SecaggError } from '@secagg/schema';
 import { UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';

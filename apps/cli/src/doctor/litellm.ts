@@ -1,6 +1,7 @@
 /** Follows one call through a LiteLLM proxy and its node, by comparing the node's counters before and after the call. */
 import { RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
-import { parseServiceUrl, pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
 import { SecaggError } from '@secagg/schema';
 import { listNodeProblems } from '../status/problems';
 import { type NodeAddress, withClient } from '../requests/clients';

@@ -1,10 +1,14 @@
-import { checkSite, findMissingSiteFile } from '@secagg/host';
+import { checkSite } from '@secagg/host/tls/site-check';
+import { findMissingSiteFile } from '@secagg/host/tls/site-files';
 import { findTarget } from '../../test/support/find-target';
 import { examine } from './service';
 
-jest.mock('@secagg/host', () => ({
-  ...jest.requireActual<object>('@secagg/host'),
+jest.mock('@secagg/host/tls/site-check', () => ({
+  ...jest.requireActual<object>('@secagg/host/tls/site-check'),
   checkSite: jest.fn(),
+}));
+jest.mock('@secagg/host/tls/site-files', () => ({
+  ...jest.requireActual<object>('@secagg/host/tls/site-files'),
   findMissingSiteFile: jest.fn(),
 }));
 

@@ -1,16 +1,11 @@
 /** Reports when the coordinator's TLS certificate expires. */
 import { isDeepStrictEqual } from 'node:util';
-import { renderCondition } from '@secagg/conditions';
-import {
-  checkExpiries,
-  checkSite,
-  describeExpiry,
-  findMissingSiteFile,
-  shellQuote,
-  type TlsExpiry,
-  tlsFileMissing,
-  tlsUnchecked,
-} from '@secagg/host';
+import { renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { checkSite } from '@secagg/host/tls/site-check';
+import { findMissingSiteFile } from '@secagg/host/tls/site-files';
+import { describeExpiry, tlsFileMissing, tlsUnchecked } from '@secagg/host/tls/tls-conditions';
+import { checkExpiries, type TlsExpiry } from '@secagg/host/tls/tls-expiry';
 import { type Owner } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 

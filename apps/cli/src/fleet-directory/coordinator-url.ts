@@ -1,5 +1,5 @@
 /** Checks the coordinator's URL before a fleet directory records it, and passes it on to every member. */
-import { isLoopbackHost } from '@secagg/host';
+import { isLoopbackHost } from '@secagg/host/loopback';
 import { UsageError } from '../base/output';
 
 export const allowHttpOption = [

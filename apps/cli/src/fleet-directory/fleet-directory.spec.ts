@@ -4,8 +4,8 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needsProgram } from '@secagg/test-support/platform';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { verifyFleet } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { lockedBy } from '@secagg/test-support/lock';
 import { json, secagg } from '../../test/support/secagg';
 import { FleetDirectory } from './fleet-directory';

@@ -22,21 +22,23 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { renameDurably, systemRandom } from '@secagg/host';
-import { decodeAuthorityKey } from '@secagg/protocol';
-import { type Authority, type FleetDocuments, handOver, hex, signDocument } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { renameDurably } from '@secagg/host/disk';
+import { systemRandom } from '@secagg/host/identity-file';
+import { decodeAuthorityKey } from '@secagg/protocol/internal/auditor/authority-key';
+import { type Authority, handOver } from '@secagg/protocol/internal/core/fleet/authority';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate, type FleetPolicy, type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   certificateMessage,
-  decodeCanonical,
-  encodeCanonical,
-  freshnessProofMessage,
   type HandOver,
   policyMessage,
   rosterMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import type * as z from 'zod';
 import { INVITATION_DIRECTORY, INVITATION_FILE } from '../invitation-format/invitation-file';
 import {

@@ -1,10 +1,12 @@
 /** Looks up clusters, operators, keys and the coordinator in a fleet directory, or in a copy without authority.key. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatSuggestion } from '@secagg/host';
-import { type FleetDocuments, sameBytes } from '@secagg/protocol/internal';
+import { formatSuggestion } from '@secagg/host/settings/text-value';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash } from '@secagg/schema';
-import { clusterHash, handOverMessage } from '@secagg/schema/internal';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { handOverMessage } from '@secagg/schema/internal/messages/fleet';
 import { InvalidArgumentError } from 'commander';
 import { type FleetDirectory } from './fleet-directory';
 import { type FleetRecord } from './fleet-record';

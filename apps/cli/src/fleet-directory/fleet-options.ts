@@ -1,7 +1,7 @@
 /** The arguments and options that select a fleet, or a part of one. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TypedOption } from '@secagg/host';
+import { type TypedOption } from '@secagg/host/typed-command';
 import { Option } from 'commander';
 import { type Declaration, type Role, selectingFile, targetUrl, withRole } from '../base/parameter-roles';
 import { parseText, serviceUrl } from '../base/parse';

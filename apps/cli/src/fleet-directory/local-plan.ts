@@ -1,7 +1,7 @@
 /** Reads the fleet directory's copy of the coordinator's plans. */
 import { existsSync } from 'node:fs';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal';
+import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal/accountant/default-delta';
 import { readJson } from '../base/files';
 import { type FleetDirectory } from './fleet-directory';
 

@@ -2,14 +2,11 @@
  * Files that are transferred between an online machine and the authority's offline machine: requests in one direction
  * and signed documents in the other. Both are JSON with base64-encoded messages, which the reader verifies.
  */
-import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type EnrolmentRequest, type FreshnessProof, type Signed } from '@secagg/schema';
-import {
-  enrolmentMessage,
-  enrolmentRequestMessage,
-  freshnessProofMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { enrolmentMessage, enrolmentRequestMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../base/files';
 import { type FleetDirectory } from './fleet-directory';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { verifyFleet } from '@secagg/protocol/internal';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Applicant, AuthorityCopy } from '../../test/support/authority-copy';
 import { handOver } from '../authority/publishing/hand-over';
 

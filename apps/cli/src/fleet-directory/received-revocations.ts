@@ -1,6 +1,7 @@
 /** Applies the revocations that have arrived in another copy's fleet.json or revocation-history.json. */
 import { existsSync } from 'node:fs';
-import { BACKDATED_MS, hex } from '@secagg/protocol/internal';
+import { BACKDATED_MS } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from './fleet-directory';
 import { normaliseSerials } from './own-record';

@@ -5,9 +5,9 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { hex } from '@secagg/protocol/internal';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate, type Signed } from '@secagg/schema';
-import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../base/files';
 import { createDamageError, type Issued, OWN_FILE, readOwn, writeOwn } from './own-record';

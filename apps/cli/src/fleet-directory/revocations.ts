@@ -1,8 +1,11 @@
 /** Records which parties are revoked, and decides whether another copy of the directory has admitted one again. */
 import { randomInt } from 'node:crypto';
-import { BACKDATED_MS, type FleetView, hex, sameBytes } from '@secagg/protocol/internal';
+import { BACKDATED_MS } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate } from '@secagg/schema';
-import { freshnessKeyMessage, rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessKeyMessage } from '@secagg/schema/internal/messages/freshness';
 import { type FleetDirectory } from './fleet-directory';
 import { normaliseSerials } from './own-record';
 import { applyReceived } from './received-revocations';

@@ -14,17 +14,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { BACKDATED_MS, getLatestChargeDate, limitsSpending, sameDocument } from '@secagg/protocol/internal';
+import { BACKDATED_MS } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { getLatestChargeDate, limitsSpending } from '@secagg/protocol/internal/core/router/predecessor';
+import { sameDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type FleetPolicy, type Signed } from '@secagg/schema';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import {
-  certificateMessage,
-  DAY_MS,
-  policyMessage,
   type Predecessor,
-  rosterMessage,
   type SpendingTerms,
   spendingTermsSchema,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/predecessor';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../base/files';
 

@@ -1,7 +1,8 @@
 /** Reads the certificates and keys that the operator passes. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
+import { listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host/tls/certificate-path';
+import { INSTALLED_CA } from '@secagg/host/tls/served-chain';
 import { decodeAsciiBlocks, readBytes } from '../base/files';
 import { CommandError } from '../base/output';
 import { type Machine } from '../system/machine';

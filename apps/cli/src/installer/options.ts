@@ -1,5 +1,5 @@
 /** The options of `secagg service install`, and the roles that accept each of them. */
-import { type OptionsOf } from '@secagg/host';
+import { type OptionsOf } from '@secagg/host/typed-command';
 import { type Command as Commander } from 'commander';
 import { type JoinOptions } from '../joining/join';
 import { addJoinOptions } from '../joining/join-options';

@@ -3,7 +3,7 @@
  * lists exactly the steps that would run. A plan follows from the machine's state, so a repetition completes it.
  */
 import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
-import { readLimitedFile } from '@secagg/host';
+import { readLimitedFile } from '@secagg/host/limited-read';
 import { readText } from '../base/files';
 import { type Joined } from '../joining/join';
 import { CommandError } from '../base/output';

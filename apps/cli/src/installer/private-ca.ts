@@ -1,6 +1,6 @@
 /** Installs the private certificate authority (CA) that the services and the commands trust for a coordinator. */
 import { statSync } from 'node:fs';
-import { INSTALLED_CA } from '@secagg/host';
+import { INSTALLED_CA } from '@secagg/host/tls/served-chain';
 import { CommandError } from '../base/output';
 import { UNIT_DIRECTORY } from '../system/layout';
 import { type Plan } from './plan';

@@ -1,5 +1,5 @@
 /** Gives a service the proxy of the shell that installs it. Only root can read the file, because it may have a password. */
-import { type Environment } from '@secagg/host';
+import { type Environment } from '@secagg/host/settings/read-settings';
 import { CommandError } from '../base/output';
 import { type Role, SETTINGS_DIRECTORY } from '../system/layout';
 import { type Plan } from './plan';

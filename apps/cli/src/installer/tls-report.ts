@@ -1,17 +1,11 @@
 /** Reports when the site's certificate expires and how it is renewed, and warns about the private CA. */
-import { formatAction, renderCondition, type Condition } from '@secagg/conditions';
-import {
-  buildPath,
-  checkExpiries,
-  checkSite,
-  getExpiry,
-  isSelfSigned,
-  listExpiries,
-  parseCertificates,
-  shellQuote,
-  type TlsExpiry,
-  tlsUnchecked,
-} from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { formatAction, renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { buildPath, isSelfSigned, parseCertificates } from '@secagg/host/tls/certificate-path';
+import { checkSite } from '@secagg/host/tls/site-check';
+import { tlsUnchecked } from '@secagg/host/tls/tls-conditions';
+import { checkExpiries, getExpiry, listExpiries, type TlsExpiry } from '@secagg/host/tls/tls-expiry';
 import { listTrusted, type ServerIdentity } from './certificates';
 import { type RoleName } from '../system/layout';
 import { type Plan } from './plan';

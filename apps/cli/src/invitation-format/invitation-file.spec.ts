@@ -1,8 +1,9 @@
 /** Tests invitation files as people save them. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { systemRandom } from '@secagg/host';
-import { invitationText, invite } from '@secagg/protocol/internal';
-import { clusterHash, type InvitationToken, partyId } from '@secagg/schema/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { invitationText, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { clusterHash, partyId } from '@secagg/schema/internal/messages/fields';
+import { type InvitationToken } from '@secagg/schema/internal/messages/fleet';
 import * as fc from 'fast-check';
 import { parseInvitations } from './invitation-file';
 import { formatShortInvitation } from './short-invitation';

@@ -1,8 +1,9 @@
 /** A file with one invitation per line, from which every node of a fleet selects its own. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { invitationText } from '@secagg/protocol/internal';
-import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
+import { invitationText } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { invitationMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { decodeAsciiBlocks, readBytes, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { parseAnyInvitation } from './short-invitation';

@@ -1,7 +1,7 @@
 import { generateIdentityKey } from '@secagg/crypto';
-import { systemRandom } from '@secagg/host';
-import { invitationText, invite } from '@secagg/protocol/internal';
-import { clusterHash, partyId } from '@secagg/schema/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { invitationText, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { clusterHash, partyId } from '@secagg/schema/internal/messages/fields';
 import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import { formatShortInvitation, parseAnyInvitation } from './short-invitation';

@@ -3,16 +3,16 @@
  * expands to the same signed token as the long form. It omits the field names and the public key, which the secret
  * determines.
  */
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { hex, invitationText, parseInvitation } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { invitationText, parseInvitation } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type Invitation, SecaggError } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import {
-  decodeCanonical,
-  encodeCanonical,
   invitationMessage,
   type InvitationToken,
   invitationTokenMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
 
 const PREFIX = 'secagg2-';
 const LONG_PREFIX = 'secagg1-';

@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { askToEnrol, hex } from '@secagg/protocol/internal';
+import { askToEnrol } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest } from '@secagg/schema';
-import { enrolmentMessage, enrolmentRequestMessage } from '@secagg/schema/internal';
+import { enrolmentMessage, enrolmentRequestMessage } from '@secagg/schema/internal/messages/fleet';
 import { isCertified } from '../authority/membership/approve';
 import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../base/files';
 import { isStandalone, readStandaloneKey } from '../node/node-directory';

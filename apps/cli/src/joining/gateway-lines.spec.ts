@@ -1,5 +1,5 @@
-import { listGatewaySteps } from '@secagg/host';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { listGatewaySteps } from '@secagg/host/gateway-lines';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { listGatewayLines } from './gateway-lines';
 
 const pairs = { models: ['m'], maxRequests: 100 };

@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import {
   buildGatewayLines,
-  detectShell,
   type GatewayAccess,
   type GatewayLines,
   listGatewaySteps,
-  readLimitedFile,
   usesGatewayLines,
-} from '@secagg/host';
+} from '@secagg/host/gateway-lines';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { detectShell } from '@secagg/host/shell-quote';
 import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../base/files';
 import { readEffectiveSettings } from '../node/effective-settings';

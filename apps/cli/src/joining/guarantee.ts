@@ -1,17 +1,19 @@
 /** Stores the privacy guarantee that a node's owner accepted, because a terminal shows only its summary. */
-import { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host';
+import { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host/accepted-terms';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import {
   describeGuarantee,
-  describePeriods,
-  describeReaders,
-  findReliedTerms,
-  type FleetView,
   formatGuarantee,
+  summariseGuarantee,
+} from '@secagg/protocol/internal/policy/describe-guarantee';
+import { describePeriods } from '@secagg/protocol/internal/policy/terms/periods';
+import { describeReaders } from '@secagg/protocol/internal/policy/terms/readers';
+import {
+  findReliedTerms,
   listWeakerTerms,
   reliedTermsSchema,
   strengthenTerms,
-  summariseGuarantee,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/policy/weaker-terms';
 import { type ClusterPolicy } from '@secagg/schema';
 import { jsonText, replaceFile } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';

@@ -2,10 +2,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { authorityKeysOf, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { authorityKeysOf, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterPolicy, type Invitation, SecaggError } from '@secagg/schema';
-import { invitationMessage, type InvitationToken, type SignalDeclarations } from '@secagg/schema/internal';
+import { invitationMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
+import { type SignalDeclarations } from '@secagg/schema/internal/signal/declarations';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { DirectoryConflict } from '../node/directory-conflict';
 import {

@@ -2,9 +2,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { expandHome, readLimitedFile, readLimitedInput } from '@secagg/host';
-import { sameDocument } from '@secagg/protocol/internal';
-import { enrolmentRequestMessage, formatShortList, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
+import { readLimitedFile, readLimitedInput } from '@secagg/host/limited-read';
+import { expandHome } from '@secagg/host/settings/text-value';
+import { sameDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { enrolmentRequestMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 import { INVITATION_FROM_NODE } from '../base/executables';
 import { CommandError, UsageError } from '../base/output';
 import { readSecretVariables } from '../base/secret-variables';

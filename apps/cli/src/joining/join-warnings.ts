@@ -1,5 +1,5 @@
 /** The step of `join` that collects its warnings. */
-import { warnAboutRefill } from '@secagg/protocol/internal';
+import { warnAboutRefill } from '@secagg/protocol/internal/policy/terms/budget';
 import { type ClusterPolicy } from '@secagg/schema';
 import { warnAboutDataOverride } from '../node/data-override';
 import { readEffectiveSettings } from '../node/effective-settings';

@@ -2,11 +2,13 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
-import { type GatewayLines, locateGuarantee } from '@secagg/host';
-import { hex } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { locateGuarantee } from '@secagg/host/accepted-terms';
+import { type GatewayLines } from '@secagg/host/gateway-lines';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError } from '@secagg/schema';
-import { type InvitationToken, parseWatchKeys, type WatchList } from '@secagg/schema/internal';
+import { type InvitationToken } from '@secagg/schema/internal/messages/fleet';
+import { parseWatchKeys, type WatchList } from '@secagg/schema/internal/signal/watch-keys';
 import { isOutcomeUnknown } from '../base/failure';
 import { describeSharing } from '../features/sharing/describe-sharing';
 import {

@@ -1,8 +1,8 @@
 /** Prevents a node that replaces another from starting with a fresh privacy budget. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
-import { type Predecessor } from '@secagg/schema/internal';
+import { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host/ledger-marker';
+import { type Predecessor } from '@secagg/schema/internal/messages/predecessor';
 import { copyOwner } from '../base/files';
 import { nonNegative } from '../base/parse';
 import { DirectoryConflict } from '../node/directory-conflict';

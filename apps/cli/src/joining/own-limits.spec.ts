@@ -1,6 +1,6 @@
-import { describeOwnLimits } from '@secagg/protocol/internal';
+import { describeOwnLimits } from '@secagg/protocol/internal/policy/describe-guarantee';
 import { type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { chooseRowLimit, readOwnLimits, warnAboutOwnLimits } from './own-limits';
 
 function createPolicy(pairs: number, quotas = true): ClusterPolicy {

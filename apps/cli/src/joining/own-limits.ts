@@ -1,6 +1,7 @@
 /** Chooses and explains the node's own limits on the requests that it stores and counts. */
 import { type ClusterPolicy } from '@secagg/schema';
-import { findPairQuota, type OwnLimits, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { type OwnLimits } from '@secagg/schema/internal/layout/quotas';
+import { findPairQuota, ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
 import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { type NodeChanges } from '../base/configuration-types';

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { describeGuarantee, LocalFleet } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { describeGuarantee } from '@secagg/protocol/internal/policy/describe-guarantee';
 import { type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type NodeSettings } from '../node/node-directory';
 import { chooseScoreTarget, readGuaranteeSettings, recordConsent } from './privacy-consent';
 

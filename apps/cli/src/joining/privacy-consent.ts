@@ -1,8 +1,11 @@
 /** Reads and chooses the settings that a node's privacy guarantee depends on. */
-import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
-import { DEFAULT_NODE_LIMITS, type GuaranteeSettings } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal/core/round/budget';
+import { type GuaranteeSettings } from '@secagg/protocol/internal/policy/describe-guarantee';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { readOwnLimits } from './own-limits';

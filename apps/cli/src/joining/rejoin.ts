@@ -1,11 +1,20 @@
 /** Handles a `join` under a name that is already on the roster. */
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { identityPublicKey, sealIdentityKey } from '@secagg/crypto/internal';
-import { promoteNextIdentity, readIdentityFile, readStoreKey, systemRandom, writeNextIdentity } from '@secagg/host';
-import { type FleetView, predates, sameBytes } from '@secagg/protocol/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import {
+  promoteNextIdentity,
+  readIdentityFile,
+  readStoreKey,
+  systemRandom,
+  writeNextIdentity,
+} from '@secagg/host/identity-file';
+import { predates } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
-import { invitationMessage } from '@secagg/schema/internal';
+import { invitationMessage } from '@secagg/schema/internal/messages/fleet';
 import { partyKey } from '../node/party-key';
 import { readUsedInvitation } from './join-source';
 

@@ -1,7 +1,7 @@
 /** Chooses where a local fleet's coordinator serves its metrics, and finds the token that they require. */
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { locateMonitorToken } from '@secagg/host';
+import { locateMonitorToken } from '@secagg/host/monitor/monitor-token';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type CoordinatorConfiguration } from '../base/configuration-types';
 import { readJson } from '../base/files';

@@ -1,6 +1,8 @@
 /** Derives the options, nodes and ports of a local fleet. */
-import { ASSUMED_ROUTERS, numberRouters } from '@secagg/protocol/internal';
-import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
+import { ASSUMED_ROUTERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { numberRouters } from '@secagg/protocol/internal/policy/terms/committee';
+import { chooseOwnLimits } from '@secagg/schema/internal/layout/own-limits';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type InitOptions } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';

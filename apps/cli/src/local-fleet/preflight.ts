@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { exitCodes, HostFault } from '@secagg/host';
+import { exitCodes, HostFault } from '@secagg/host/faults';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { isLocked } from '../base/files';
 import { type LocalLayout } from './options';

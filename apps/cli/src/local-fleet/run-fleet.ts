@@ -5,7 +5,7 @@
  * for the nodes. An existing fleet cannot become local, because that would use the invitations of other owners.
  */
 import { resolve as resolvePath } from 'node:path';
-import { encodeFleetCommands } from '@secagg/host';
+import { encodeFleetCommands } from '@secagg/host/fleet-commands';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { maintainUntil } from '../authority/maintainer/loop';
 import { runPass } from '../authority/maintainer/pass';

@@ -1,6 +1,6 @@
 /** The declarations of `fleet up --local`, which it passes to `join` for each of its nodes. */
 import { isDeepStrictEqual } from 'node:util';
-import { DEFAULT_MEASURES } from '@secagg/schema/internal';
+import { DEFAULT_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { type InitOptions } from '../authority/init/init-options';
 import {

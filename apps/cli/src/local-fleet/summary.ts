@@ -1,7 +1,7 @@
 /** Describes a running local fleet, and the commands to try next. */
 import { dirname, resolve } from 'node:path';
-import { detectShell, formatPrintFile, formatWithVariable, shellQuote } from '@secagg/host';
-import { findPairQuota } from '@secagg/schema/internal';
+import { detectShell, formatPrintFile, formatWithVariable, shellQuote } from '@secagg/host/shell-quote';
+import { findPairQuota } from '@secagg/schema/internal/layout/signed-pairs';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';

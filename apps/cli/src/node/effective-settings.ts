@@ -1,5 +1,5 @@
 /** Applies the environment's variables to a node's configuration, as the node does when it starts. */
-import { previewSettings } from '@secagg/host';
+import { previewSettings } from '@secagg/host/settings/read-settings';
 import * as z from 'zod';
 import { type NodeSettingName } from '../base/configuration-types';
 import { setUpSchema } from './local-set-up';

@@ -1,14 +1,8 @@
 /** Reads the settings that locate a local service and its files, in the same way as the service does. */
-import {
-  commonVariables,
-  type Environment,
-  hostNames,
-  listenHost,
-  readSettings,
-  readTokenFile,
-  settingName,
-} from '@secagg/host';
-import { partyId } from '@secagg/schema/internal';
+import { readTokenFile } from '@secagg/host/key-file';
+import { commonVariables, type Environment, readSettings } from '@secagg/host/settings/read-settings';
+import { hostNames, listenHost, settingName } from '@secagg/host/settings/setting';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import * as z from 'zod';
 import { readSecretVariables } from '../base/secret-variables';
 

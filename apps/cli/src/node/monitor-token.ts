@@ -1,6 +1,6 @@
 /** Creates the token with which Prometheus scrapes a new service. */
 import { join } from 'node:path';
-import { MONITOR_TOKEN_FILE } from '@secagg/host';
+import { MONITOR_TOKEN_FILE } from '@secagg/host/monitor/monitor-token';
 import { isWritten, writeSecret } from '../base/files';
 import { generateToken } from './node-token';
 

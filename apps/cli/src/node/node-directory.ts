@@ -1,19 +1,15 @@
 /** The directory with a node's keys, configuration and data, which `secagg start` or `secagg join` creates. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { sealIdentityKey } from '@secagg/crypto/internal';
-import {
-  type Environment,
-  HostFault,
-  MONITOR_TOKEN_FILE,
-  readIdentityFile,
-  readStoreKey,
-  replaceKeyFile,
-  STANDALONE_ID,
-} from '@secagg/host';
-import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { HostFault } from '@secagg/host/faults';
+import { readIdentityFile, readStoreKey, replaceKeyFile, STANDALONE_ID } from '@secagg/host/identity-file';
+import { MONITOR_TOKEN_FILE } from '@secagg/host/monitor/monitor-token';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal/cost/ceiling';
 import { type PartyId } from '@secagg/schema';
-import { partyId, withoutNulls } from '@secagg/schema/internal';
+import { withoutNulls } from '@secagg/schema/internal/input';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from './local-set-up';

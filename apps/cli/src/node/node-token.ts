@@ -1,7 +1,7 @@
 /** Creates the token that a node's clients must send. */
 import { join } from 'node:path';
-import { systemRandom } from '@secagg/host';
-import { hex } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { isWritten, writeSecret } from '../base/files';
 
 /** The extension makes Git ignore the file. */

@@ -1,5 +1,5 @@
 /** Formats the way to a node's page. */
-import { createLoginCode } from '@secagg/host';
+import { createLoginCode } from '@secagg/host/login-code';
 import { type CommandOutput } from '../base/output';
 import { getServiceUrl, readOwnToken, type SetUp } from './local-set-up';
 

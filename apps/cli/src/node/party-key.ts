@@ -1,8 +1,8 @@
 /** Loads a party's identity.key, which is sealed under store.key. Creates either file if it is missing. */
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
-import { readIdentityFile, readStoreKey, systemRandom } from '@secagg/host';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { readIdentityFile, readStoreKey, systemRandom } from '@secagg/host/identity-file';
 import { type PartyId } from '@secagg/schema';
 import { isWritten, writeSecret } from '../base/files';
 

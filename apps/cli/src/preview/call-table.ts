@@ -3,7 +3,9 @@
  * with the same names retain their order.
  */
 import { type RewardObservation } from '@secagg/schema';
-import { joinKey, MEASURES, type RequestAdder, writeMeasures } from '@secagg/schema/internal';
+import { type RequestAdder, writeMeasures } from '@secagg/schema/internal/layout/encode';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { MEASURES } from '@secagg/schema/internal/signal/measures';
 import { CommandError } from '../base/output';
 
 /** Bounds the memory of a log whose model or task is different in every row. */

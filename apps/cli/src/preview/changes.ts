@@ -1,7 +1,10 @@
 /** Simulates changes to a fleet, and selects those that improve its result. */
 import { parseModelId } from '@secagg/gateway-formats/normalise-name';
-import { MAX_PERIOD_MS } from '@secagg/protocol/internal';
-import { formatDuration, formatShortList, GENERAL_TASK, splitKey } from '@secagg/schema/internal';
+import { MAX_PERIOD_MS } from '@secagg/protocol/internal/policy/terms/periods';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { formatShortList } from '@secagg/schema/internal/short-list';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { MAX_PARTICIPANTS } from '../authority/policy/first-plan';
 import { pluralise } from '../base/output';
 import { findShortest, type FleetOptions, type FleetPlan, nameRouters, tryPlan, withTasks } from './fleet-plan';

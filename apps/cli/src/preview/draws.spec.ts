@@ -1,4 +1,4 @@
-import { selectLowest } from '@secagg/schema/internal';
+import { selectLowest } from '@secagg/schema/internal/layout/select-rows';
 import * as fc from 'fast-check';
 import { drawNumber, findCutoffs } from './draws';
 

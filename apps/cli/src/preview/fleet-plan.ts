@@ -1,18 +1,16 @@
 /** Derives the terms that `fleet init` would sign, and proposes the models and tasks that the user has not listed. */
-import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
 import { foldName, parseModelId } from '@secagg/gateway-formats/normalise-name';
-import { MAX_PERIOD_MS, type PolicyChoices } from '@secagg/protocol/internal';
+import { type PolicyChoices } from '@secagg/protocol/internal/policy/choices';
+import { MAX_PERIOD_MS } from '@secagg/protocol/internal/policy/terms/periods';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import {
-  countListedPairs,
-  formatDuration,
-  GENERAL_TASK,
-  partyId,
-  type SignedLayout,
-  type SignedPairs,
-} from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { countListedPairs, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { draftFleet } from '../authority/init/fleet-draft';
 import { planCost, warnAboutEpsilon } from '../authority/policy/first-plan';
 import { type PlannedRounds, planRounds } from '../authority/init/plan-rounds';

@@ -1,7 +1,9 @@
 /** Sorts the calls of one log by their listed pair and their round. */
 import { foldName } from '@secagg/gateway-formats/normalise-name';
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { GENERAL_TASK, keyIndex, splitKey } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { keyIndex } from '@secagg/schema/internal/layout/layout';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { type LoggedNames } from './call-table';
 import { type FleetPlan } from './fleet-plan';
 import { type RouterLog } from './read-logs';

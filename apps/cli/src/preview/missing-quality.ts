@@ -1,6 +1,6 @@
 /** Determines how many scores would publish the quality that a simulated week lacks. */
-import { countNeededScores, readVariance } from '@secagg/protocol/internal';
-import { MAX_CARRY_MS } from '@secagg/schema/internal';
+import { countNeededScores, readVariance } from '@secagg/protocol/internal/core/round/pair-minimum';
+import { MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
 import { listThresholds } from './missing';
 import { type SimulatedWeek } from './simulate-week';
 import { type PairTruth } from './true-values';

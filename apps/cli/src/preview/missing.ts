@@ -1,15 +1,10 @@
 /** Explains why a result lacks a pair, or one of a pair's measures. */
 import { type Withheld } from '@secagg/schema';
-import {
-  type DisplayedQuantity,
-  findEntry,
-  findPresence,
-  locateGatedMeasures,
-  MEASURES,
-  type MeasureSpec,
-  QUANTITY_BY_NAME,
-} from '@secagg/schema/internal';
-import { countNeededValues, getPresenceThreshold } from '@secagg/protocol/internal';
+import { findEntry } from '@secagg/schema/internal/layout/displayed-values';
+import { findPresence, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { MEASURES, type MeasureSpec } from '@secagg/schema/internal/signal/measures';
+import { type DisplayedQuantity, QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
+import { countNeededValues, getPresenceThreshold } from '@secagg/protocol/internal/core/round/pair-minimum';
 import { pluralise } from '../base/output';
 import { readCell } from '../rounds/result-cells';
 import { type SimulatedWeek } from './simulate-week';

@@ -1,5 +1,5 @@
 /** Simulates the same routers with `--owners one`, and lists the protections that they would give up. */
-import { findScoreLimit } from '@secagg/schema/internal';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
 import { formatCount } from './missing';
 import { type FleetPlan, tryPlan } from './fleet-plan';
 import { summariseWeek } from './outcome';

@@ -1,5 +1,6 @@
 /** Summarises a simulated week in a few numbers, by which the changes are compared. */
-import { findEntry, MEASURES, readDisplayedValue } from '@secagg/schema/internal';
+import { findEntry, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type PairTraffic } from './pair-traffic';
 import { type SimulatedWeek } from './simulate-week';
 

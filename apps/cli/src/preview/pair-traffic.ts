@@ -1,7 +1,8 @@
 /** Records what becomes of one pair's requests in the simulated week. */
-import { type ModelledOutcome } from '@secagg/protocol/internal';
+import { type ModelledOutcome } from '@secagg/protocol/internal/local/carry-model';
 import { type RoundLayout } from '@secagg/schema';
-import { type CarriedValue, findPresence, isValueClosed, listClosedMeasures } from '@secagg/schema/internal';
+import { findPresence, listClosedMeasures } from '@secagg/schema/internal/layout/presence';
+import { type CarriedValue, isValueClosed } from '@secagg/schema/internal/layout/spans';
 
 /** The numbers of each pair's requests in one round of the logs, and of those within the routers' limits. */
 export interface LoggedRound {

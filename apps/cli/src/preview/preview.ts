@@ -1,9 +1,10 @@
 /** Shows what a fleet would publish for some routers' logs (docs/reference/preview.md). */
 import { resolve, sep } from 'node:path';
 import { type ColumnMap } from '@secagg/call-logs';
-import { ASSUMED_ROUTERS, type PolicyChoices } from '@secagg/protocol/internal';
+import { ASSUMED_ROUTERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { type PolicyChoices } from '@secagg/protocol/internal/policy/choices';
 import { type PartyId } from '@secagg/schema';
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { MAX_PARTICIPANTS } from '../authority/policy/first-plan';
 import { UsageError } from '../base/output';
 import { findChanges } from './changes';

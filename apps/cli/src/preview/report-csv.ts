@@ -1,5 +1,5 @@
 /** Writes the preview as CSV, with one row for each listed pair. The published values have the columns of `round result`. */
-import { QUANTITIES } from '@secagg/schema/internal';
+import { QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { readCell } from '../rounds/result-cells';
 import { formatCells, formatNumber, joinCsvLines, quoteName } from '../rounds/result-csv';
 import { isUnknown } from './missing';

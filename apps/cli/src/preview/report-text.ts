@@ -1,6 +1,8 @@
 /** Formats the preview's report for people. */
 import { describeAccount } from '@secagg/call-logs';
-import { formatDuration, formatShortList, type Quantity } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { formatShortList } from '@secagg/schema/internal/short-list';
+import { type Quantity } from '@secagg/schema/internal/signal/quantities';
 import { alignColumns, pluralise } from '../base/output';
 import { wrap } from '../base/text-layout';
 import { explainCells } from '../rounds/result-notes';

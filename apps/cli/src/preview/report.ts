@@ -1,18 +1,13 @@
 /** Builds the preview's report, which is its JSON output. */
 import { type LogAccount } from '@secagg/call-logs';
 import { type DecodedSums } from '@secagg/schema';
-import {
-  type CarriedValue,
-  type DisplayedQuantity,
-  type DisplayedValue,
-  findEntry,
-  formatDuration,
-  formatShortList,
-  MEASURES,
-  QUANTITIES,
-  readDisplayedValue,
-  splitKey,
-} from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { type DisplayedValue, findEntry, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
+import { formatShortList } from '@secagg/schema/internal/short-list';
+import { MEASURES } from '@secagg/schema/internal/signal/measures';
+import { type DisplayedQuantity, QUANTITIES } from '@secagg/schema/internal/signal/quantities';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { FLEET_NAME } from '../authority/init/fleet-definition';
 import { formatCommand } from '../base/format-command';
 import { pluralise } from '../base/output';

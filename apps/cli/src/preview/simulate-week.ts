@@ -1,7 +1,9 @@
 /** Passes the logs through the rounds of one week, and through the earlier rounds whose totals those carry. */
-import { type ModelledOutcome, type ModelledVector, RoundSeries, serveRounds } from '@secagg/protocol/internal';
+import { type ModelledOutcome, type ModelledVector, RoundSeries } from '@secagg/protocol/internal/local/carry-model';
+import { serveRounds } from '@secagg/protocol/internal/local/round-model';
 import { type DecodedSums } from '@secagg/schema';
-import { DAY_MS, layoutDimension } from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { createFixedRandom } from './draws';
 import { type FleetPlan } from './fleet-plan';
 import { GroupedCalls } from './group-calls';

@@ -1,18 +1,16 @@
 /** Selects and encodes a router's calls for one pair and round, in the same steps as a new member's node. */
 import { type RoundLayout } from '@secagg/schema';
+import { getRequestAdder } from '@secagg/schema/internal/layout/encode';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { shareRows } from '@secagg/schema/internal/layout/select-rows';
 import {
   addExtraScores,
-  findPairQuota,
-  getRequestAdder,
-  joinKey,
-  limitPresence,
   removeExcessScores,
-  ROWS_PER_NODE,
   type ScoredRow,
   SCORES_PER_PAIR,
-  shareRows,
-  type SignedPairs,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/select-scores';
+import { findPairQuota, ROWS_PER_NODE, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type CallTable, locateMeasure } from './call-table';
 import { drawNumber, findCutoffs } from './draws';
 

@@ -1,4 +1,4 @@
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { findTimeRange, type TimeRange } from './time-range';
 
 const findRange = (days: readonly number[]): TimeRange | undefined =>

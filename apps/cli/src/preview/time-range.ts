@@ -1,5 +1,6 @@
 /** Finds the time that a log covers, which a few calls with a wrong date must not change. */
-import { clamp, DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type CallTable } from './call-table';
 
 /** At most this share of the calls at either end, or a single call, can be stray. */

@@ -1,5 +1,8 @@
 /** Determines the time that the logs cover, and assigns each call to one of the latest week's rounds. */
-import { clamp, DAY_MS, formatDuration, isWithinDays, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { isWithinDays, MAX_POOLED_ROUNDS } from '@secagg/schema/internal/layout/pool-rounds';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { CommandError } from '../base/output';
 import { drawNumber } from './draws';
 import { type RouterLog } from './read-logs';

@@ -1,5 +1,6 @@
 /** Computes a pair's values from all calls of the week or of a longer span, without limits, minimums or noise. */
-import { type DisplayedQuantity, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
+import { MEASURES, type MeasureSpec } from '@secagg/schema/internal/signal/measures';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 import { type CallTable, locateMeasure } from './call-table';
 import { findQuantile, type Sample } from './quantile';
 import { type SimulatedWeek } from './simulate-week';

@@ -1,7 +1,7 @@
 /** Reports the budget and spending in the ledger of a node or a coordinator, as rho and as epsilon. */
 import { type CoordinatorClient, type RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
+import { sampledWindowEpsilon } from '@secagg/dp-noise/internal/stored-rounds/sampling';
 import { SecaggError } from '@secagg/schema';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { CommandError, UsageError } from '../base/output';

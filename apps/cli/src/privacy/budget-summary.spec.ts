@@ -1,4 +1,4 @@
-import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
 import { type Bound, summariseSpending } from './budget-summary';
 
 const CHARGED = { budget: 8, spent: 1.011, remaining: 7.97, request: 0.5 };

@@ -1,6 +1,6 @@
 /** Explains a privacy budget to a reader who does not know how epsilons combine. */
-import { type RouterPrivacy } from '@secagg/coordinator-api';
-import { roundUpCost } from '@secagg/dp-noise/internal';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
+import { roundUpCost } from '@secagg/dp-noise/internal/round-up';
 import { pluralise } from '../base/output';
 
 /** The part of a node's privacy status that a coordinator's ledger also has. */

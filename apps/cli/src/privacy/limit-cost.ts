@@ -3,8 +3,8 @@
  * "One request in every round of the window").
  */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
-import { roundUpCost } from '@secagg/dp-noise/internal';
-import { DEFAULT_BUDGET } from '@secagg/protocol/internal';
+import { roundUpCost } from '@secagg/dp-noise/internal/round-up';
+import { DEFAULT_BUDGET } from '@secagg/protocol/internal/policy/terms/budget';
 import { pluralise } from '../base/output';
 
 interface LimitOptions {

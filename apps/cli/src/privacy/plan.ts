@@ -1,38 +1,29 @@
 /** Estimates a round's noise and standard errors, and checks a schedule against a budget. */
 import { type Budget, epsilonToRho, planNoise, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
-import { costOfRound, DAY_MS, evenUnits, fitSchedule, unitsToRho } from '@secagg/dp-noise/internal';
+import { costOfRound, unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { evenUnits, fitSchedule } from '@secagg/dp-noise/internal/ledger/allocation';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
 import {
   ASSUMED_ROUTERS,
   DEFAULT_OWNERS,
   type Owners,
-  planMinimum,
-  type PolicyChoices,
-  protectionStatement,
   recommendCommittee,
-  recommendRoutersPerPair,
-  scheduleAdvice,
-  UNNAMED_CLUSTER,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { protectionStatement } from '@secagg/protocol/internal/core/round/budget';
+import { scheduleAdvice } from '@secagg/protocol/internal/core/round/schedule-advice';
+import { type PolicyChoices } from '@secagg/protocol/internal/policy/choices';
+import { UNNAMED_CLUSTER } from '@secagg/protocol/internal/policy/recommend-terms';
+import { planMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal/policy/terms/pair-minimum';
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  boundChangedRequest,
-  buildSignedFields,
-  chooseRequestsPerPair,
-  DEFAULT_ROUND_PLAN,
-  DEFAULT_WITHHOLD_BELOW,
-  findHighestLimit,
-  findScoreLimit,
-  fitsQuotas,
-  getDenominator,
-  MAX_REQUESTS_PER_PAIR,
-  MAX_STORED_REQUESTS,
-  SIGNAL_MEASURES,
-  type SignalMeasure,
-  MIN_QUOTA,
-  requestNorm,
-  type SignedLayout,
-  toRecord,
-} from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { findScoreLimit, getDenominator } from '@secagg/schema/internal/layout/fields';
+import { boundChangedRequest } from '@secagg/schema/internal/layout/limit-factor';
+import { findHighestLimit, fitsQuotas, MAX_STORED_REQUESTS, MIN_QUOTA } from '@secagg/schema/internal/layout/quotas';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { chooseRequestsPerPair, MAX_REQUESTS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
+import { SIGNAL_MEASURES, type SignalMeasure, toRecord } from '@secagg/schema/internal/signal/measures';
 import { UsageError } from '../base/output';
 import { summariseLimit, type WindowCost } from './limit-cost';
 import { planTerms } from '../authority/policy/plan-terms';

@@ -1,11 +1,13 @@
 /** Helpers that make requests to a service and then close the connection. */
 import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
-import { parseServiceUrl } from '@secagg/coordinator-api';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
 import { wipe } from '@secagg/crypto';
-import { readCoordinatorTrust, readTokenFile, type TypedOption } from '@secagg/host';
-import { signRead } from '@secagg/protocol/internal';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
+import { readTokenFile } from '@secagg/host/key-file';
+import { type TypedOption } from '@secagg/host/typed-command';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied } from '@secagg/schema/internal';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
 import { Option } from 'commander';
 import { inputFile, targetUrl } from '../base/parameter-roles';
 import { findReaderKeys, type KeySource } from './reader-keys';

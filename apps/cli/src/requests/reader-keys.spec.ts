@@ -1,7 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { emptyCoordinator, signRead, verifyFleet, verifyReader } from '@secagg/protocol/internal';
+import { verifyReader } from '@secagg/protocol/internal/core/coordinator/readers';
+import { emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
 import { json } from '../../test/support/secagg';
 import { FleetDirectory } from '../fleet-directory/fleet-directory';
 import { findReaderKeys } from './reader-keys';

@@ -1,10 +1,12 @@
 /** Finds the local keys with which a command signs its reads (docs/reference/fleet.md, "Who can read"). */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readIdentityFile, readStoreKey, settingName, takeStoreKey, wipeStoreKey } from '@secagg/host';
-import { type ReaderKeys } from '@secagg/protocol/internal';
+import { readIdentityFile, readStoreKey, takeStoreKey, wipeStoreKey } from '@secagg/host/identity-file';
+import { settingName } from '@secagg/host/settings/setting';
+import { type ReaderKeys } from '@secagg/protocol/internal/core/fleet/signed-read';
 import { type PartyId } from '@secagg/schema';
-import { handOverMessage, invitationMessage, type InvitationToken, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { handOverMessage, invitationMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
 import { readLocalSetUp } from '../node/node-directory';
 import { describeFailure } from '../base/failure';
 import { type FleetDirectory, readAuthorityKey, readCertificate } from '../fleet-directory/fleet-directory';

@@ -1,5 +1,5 @@
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/coordinator-api';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { simulateSmallFleet } from '@secagg/fixtures/small-fleet';
 import { formatPooledCsv, formatResultCsv } from './result-csv';
 import { formatResultTable } from './result-output';

@@ -1,7 +1,7 @@
 /** Reads the committee's active epoch, and starts the next one. */
 import { type CallOptions, type CoordinatorClient } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
-import { epochMessage } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { CommandError } from '../base/output';
 import { signRequest } from '../authority/signing/operator';
 import { PollRetries } from './poll-retries';

@@ -1,8 +1,9 @@
 /** The waiting that `round start --wait` does before and after the announcement. */
 import { type CoordinatorClient } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
-import { MINUTE_MS, voteBodyMessage } from '@secagg/schema/internal';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { CommandError, pluralise } from '../base/output';
 import { PollRetries } from './poll-retries';
 

@@ -4,8 +4,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { auditTranscript } from '@secagg/protocol';
-import { LocalFleet, publishedResult, runCommittee, splitTranscript } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { json, secagg } from '../../test/support/secagg';
 
 const now = Date.UTC(2026, 0, 1);

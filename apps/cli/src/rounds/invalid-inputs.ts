@@ -1,7 +1,9 @@
 /** Names the routers that are missing from a round with signed pairs, and are proven to have sent an invalid input. */
 import { type CoordinatorClient } from '@secagg/client';
 import { type AuditedRound } from '@secagg/protocol';
-import { clusterPolicy, isClusterMember, sameBytes, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { clusterPolicy, isClusterMember } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId, SecaggError } from '@secagg/schema';
 
 export type EvidenceClient = Pick<CoordinatorClient, 'evidence' | 'evidenceList'>;

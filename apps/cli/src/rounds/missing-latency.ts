@@ -1,5 +1,5 @@
 /** Explains a result whose routers sent signals without a declared latency. */
-import { countsLatencies } from '@secagg/schema/internal';
+import { countsLatencies } from '@secagg/schema/internal/layout/fields';
 import { type VerifiedResult } from './verified-results';
 
 /** The number of latencies is noisy, so a result cannot distinguish none from a few. */

@@ -2,7 +2,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import { CoordinatorClient } from '@secagg/client';
 import { type ClusterHash, type RoundConfig, type RoundNumber, SecaggError } from '@secagg/schema';
-import { roundStatusMessage } from '@secagg/schema/internal';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import { listen } from '@secagg/test-support/ports';
 import { followRound } from './follow-round';
 import { PollRetries } from './poll-retries';

@@ -1,7 +1,7 @@
 /** Lets a command that waits for the coordinator continue through an outage, because the awaited work continues too. */
 import { type CallOptions } from '@secagg/client';
-import { backoffDelay, limitWait, pause, waitAfter } from '@secagg/coordinator-api';
-import { isTlsCode } from '@secagg/host';
+import { backoffDelay, limitWait, pause, waitAfter } from '@secagg/coordinator-api/http/backoff';
+import { isTlsCode } from '@secagg/host/contact-problem';
 import { SecaggError } from '@secagg/schema';
 import { isOutcomeUnknown } from '../base/failure';
 

@@ -1,12 +1,8 @@
 /** Reads the cells that the table and the CSV of `round result` share. */
 import { type DecodedSums, type ValueSpan } from '@secagg/schema';
-import {
-  type CarriedValue,
-  type DisplayedValue,
-  findEntry,
-  type Quantity,
-  readDisplayedValue,
-} from '@secagg/schema/internal';
+import { type DisplayedValue, findEntry, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
+import { type Quantity } from '@secagg/schema/internal/signal/quantities';
 
 /** Returns a value in its column's unit, or undefined if it is withheld or not collected. */
 export function readCell(result: DecodedSums, key: string, { name, factor }: Quantity): DisplayedValue | undefined {

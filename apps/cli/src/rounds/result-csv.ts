@@ -1,14 +1,9 @@
 /** Writes verified results as CSV, with one row for each round and model–task pair. */
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
-import {
-  type CarriedValue,
-  type DisplayedValue,
-  listPublishedKeys,
-  QUANTITIES,
-  type Quantity,
-  QUANTITY_BY_NAME,
-} from '@secagg/schema/internal';
+import { type DisplayedValue, listPublishedKeys } from '@secagg/schema/internal/layout/displayed-values';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
+import { QUANTITIES, type Quantity, QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
 import { readCell, readSpan } from './result-cells';
 
 /** One model–task pair in one round. */

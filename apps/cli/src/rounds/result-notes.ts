@@ -4,19 +4,19 @@ import { type DecodedSums, type RoundLayout, type Withheld } from '@secagg/schem
 import {
   CAP_NOTE,
   capsLatency,
-  carriesTotals,
   describeClosedPairs,
   type DisplayedValue,
-  formatShortList,
-  GENERAL_TASK,
   LIMITED_NOTE,
-  listMeasureNotes,
   listPublishedKeys,
   LOWER_BOUND_NOTE,
-  type Quantity,
   RANGE_NOTE,
-  splitKey,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { carriesTotals } from '@secagg/schema/internal/layout/fields';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { listMeasureNotes } from '@secagg/schema/internal/layout/measure-notes';
+import { formatShortList } from '@secagg/schema/internal/short-list';
+import { type Quantity } from '@secagg/schema/internal/signal/quantities';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 
 export type Layout = Pick<RoundLayout, 'fields' | 'input' | 'max_requests_per_router' | 'max_requests_per_pair'>;

@@ -1,7 +1,10 @@
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/coordinator-api';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, defaultFields, QUANTITIES } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { QUANTITIES } from '@secagg/schema/internal/signal/quantities';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable } from './result-output';
 

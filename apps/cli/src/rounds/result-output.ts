@@ -4,15 +4,13 @@ import { type DecodedSums } from '@secagg/schema';
 import {
   describeCarriedSpans,
   type DisplayedValue,
-  findHistogram,
   formatPlainMean,
   formatRange,
-  isPercentile,
   LIMITED_SUFFIX,
   listPublishedKeys,
-  PERCENTILE_BY_NAME,
-  QUANTITIES,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { findHistogram } from '@secagg/schema/internal/layout/histogram';
+import { isPercentile, PERCENTILE_BY_NAME, QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { alignColumns } from '../base/output';
 import { readCell, readSpan } from './result-cells';
 import { type Layout, listResultNotes, type Table } from './result-notes';

@@ -1,7 +1,7 @@
 /** The output of the commands that report on a round without showing its result. */
 import { type CoordinatorClient, type RoundDetails } from '@secagg/client';
 import { type ClusterHash } from '@secagg/schema';
-import { type getVectorShape } from '@secagg/schema/internal';
+import { type getVectorShape } from '@secagg/schema/internal/layout/vector';
 
 type ServedStatus = NonNullable<Awaited<ReturnType<CoordinatorClient['roundStatus']>>>;
 type NextRound = NonNullable<NonNullable<Awaited<ReturnType<CoordinatorClient['latestRound']>>>['next']>;

@@ -1,5 +1,5 @@
 /** Fetches verified results in the requested format. */
-import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal/layout/pool-rounds';
 import { CommandResult, UsageError } from '../base/output';
 import { describeInvalidInput } from './invalid-inputs';
 import { describeMissingLatency } from './missing-latency';

@@ -1,7 +1,10 @@
 import { type FleetRegressions } from '@secagg/client';
-import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { SecaggError, type Transcript } from '@secagg/schema';
-import { accumulate, DAY_MS, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { checkResultFormat, showResult } from './show-result';
 import { fetchResults, type ResultSource, serveResult } from './verified-results';

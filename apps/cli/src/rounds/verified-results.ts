@@ -1,10 +1,13 @@
 /** Recomputes the results of `round result` from transcripts, without trusting the coordinator. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/coordinator-api';
-import { auditTranscript, type PublishedResult } from '@secagg/protocol';
-import { publishedResult, roundEvidence } from '@secagg/protocol/internal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
+import { type PublishedResult } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol/internal/auditor/audit-round';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
 import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
-import { addBounds, isWithinDays, MAX_POOLED_ROUNDS, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
+import { omitWatchKeys } from '@secagg/schema/internal/layout/omit-watch-keys';
+import { isWithinDays, MAX_POOLED_ROUNDS, type StoredRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
 import { CommandError, UsageError } from '../base/output';
 import { describeImplausible } from './implausible';
 import { describeInvalidInput, type EvidenceClient, fetchInvalidInputs, type InvalidInput } from './invalid-inputs';

@@ -1,8 +1,8 @@
 /** Finds a round and waits for it to finish. */
 import { type CoordinatorClient } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { CommandError } from '../base/output';
 import { PollRetries } from './poll-retries';
 

@@ -1,5 +1,5 @@
 /** Accounts for the calls or signals that were meant for one node. */
-import { type ExportAnswer } from '@secagg/client/internal';
+import { type ExportAnswer } from '@secagg/client/internal/router-node/replies';
 import { type ExportClient } from './export-client';
 
 /** `accepted`, `duplicate`, `unsent` and the numbers in `skipped` and `rejected` add up to `total`. */

@@ -1,6 +1,6 @@
 /** Finds the nodes that receive the files, and checks that they accept exports before any file is read. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseServiceUrl } from '@secagg/coordinator-api';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
 import { SecaggError } from '@secagg/schema';
 import { CommandError, pluralise, UsageError } from '../base/output';
 import { isLocalFleet } from '../fleet-directory/fleet-lookup';

@@ -1,8 +1,9 @@
 /** The requests with which `secagg send` reports to a node. */
 import { hash } from 'node:crypto';
 import { RouterNodeClient, type SignalReceipt } from '@secagg/client';
-import { type ExportAnswer, exportAnswerSchema } from '@secagg/client/internal';
-import { json, MAX_JSON_BYTES, parseJson, signalReceiptSchema } from '@secagg/coordinator-api';
+import { type ExportAnswer, exportAnswerSchema } from '@secagg/client/internal/router-node/replies';
+import { json, MAX_JSON_BYTES, parseJson } from '@secagg/coordinator-api/http/service-client';
+import { signalReceiptSchema } from '@secagg/coordinator-api/signal-status';
 
 /** Every request can be repeated, because the node recognises what it has already accepted. */
 export class ExportClient extends RouterNodeClient {

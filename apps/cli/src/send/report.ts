@@ -1,6 +1,6 @@
 /** The result of `secagg send`, and its text form. */
 import { describeAccount, type LogAccount } from '@secagg/call-logs';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { CommandError } from '../base/output';
 import { wrap } from '../base/text-layout';
 import { type DeliveryReport, type Payload } from './delivery';

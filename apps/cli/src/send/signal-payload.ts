@@ -1,6 +1,6 @@
 /** Sends a router's saved signals unchanged, in the order of their timestamps. */
 import { createReadStream, statSync } from 'node:fs';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { streamText } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
 import { CommandError } from '../base/output';

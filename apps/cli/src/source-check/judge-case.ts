@@ -1,7 +1,7 @@
 /** Compares how the node counted one run with the definition. */
 import { DEFAULT_TOKENS } from '@secagg/mock-services/provider-formats';
 import { type RewardObservation } from '@secagg/schema';
-import { countOutputTokens } from '@secagg/schema/internal';
+import { countOutputTokens } from '@secagg/schema/internal/signal/token-counts';
 import { ANSWER, ANSWER_MS, CANCELLATION, type Case } from './cases';
 import { adviseOnTokens, chooseRemedy, findSkipReason, HANDLE_INTERRUPTION, USE_TIMEOUT } from './remedies';
 import { type CaseRun } from './run-case';

@@ -1,5 +1,5 @@
 /** Chooses the advice for a call that counts wrongly, from what its spans show. */
-import { formatNames } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
 import { ANSWER, CANCELLATION, type Case, EMPTY_ANSWER, TIMEOUT } from './cases';
 import { TIMEOUT_VARIABLE } from './environment';
 import { isRecommendedTracer } from './provider-sdk';

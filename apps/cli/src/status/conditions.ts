@@ -1,5 +1,5 @@
 /** Declares what the CLI adds to the problems that a service reports. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 
 export const maintainerStopped = defineCondition({
   reason: 'maintainer_stopped',

@@ -1,7 +1,7 @@
 /** Reports the status of a fleet or a parent of cohorts. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
-import { arrangeProblems } from '@secagg/conditions';
-import { describeReaders } from '@secagg/protocol/internal';
+import { arrangeProblems } from '@secagg/conditions/layout';
+import { describeReaders } from '@secagg/protocol/internal/policy/terms/readers';
 import {
   describeExpiredInvitee,
   formatContacts,

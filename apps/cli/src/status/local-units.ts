@@ -2,8 +2,12 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Overview } from '@secagg/client';
-import { type Condition, renderCondition } from '@secagg/conditions';
-import { backupFailed, isBackupTimerEnabled, readLimitedFile, shellQuote } from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { renderCondition } from '@secagg/conditions/render';
+import { backupFailed } from '@secagg/host/backups/backup-conditions';
+import { isBackupTimerEnabled } from '@secagg/host/backups/backup-timer';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
 import { hasMaintainerStopped, PRESENCE_FILE } from '../authority/maintainer/presence';
 import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../system/layout';

@@ -1,7 +1,7 @@
 /** Detects the clusters with signed pairs that lack a protection. Only the fleet directory knows which were declined. */
 import { type Overview } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { DEFAULT_OWNERS } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { DEFAULT_OWNERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { hasPairs } from '../authority/policy/pair-cluster';
 import { findOwners, listMissingProtections } from '../authority/policy/protections';
 import { fetchPublishedFleet } from '../authority/publishing/published-fleet';

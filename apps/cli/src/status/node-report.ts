@@ -1,15 +1,12 @@
 /** Reports the status of a node. */
 import { RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import {
-  describeEligibility,
-  describeSpending,
-  formatCandidateLines,
-  listEntryNotes,
-  recommendationsSchema,
-} from '@secagg/comparison';
-import { arrangeProblems, findCaveat, listAccountLines } from '@secagg/conditions';
-import { describeRoundJump } from '@secagg/regressions';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { describeEligibility, formatCandidateLines, listEntryNotes } from '@secagg/comparison/display';
+import { describeSpending } from '@secagg/comparison/format';
+import { recommendationsSchema } from '@secagg/comparison/report-schema';
+import { arrangeProblems, listAccountLines } from '@secagg/conditions/layout';
+import { findCaveat } from '@secagg/conditions/verdict';
+import { describeRoundJump } from '@secagg/regressions/round-jump';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
 import { formatPageLink } from '../node/page-link';

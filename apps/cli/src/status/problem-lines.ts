@@ -1,5 +1,6 @@
 /** Prints a problem for `status` and `doctor`, from the parts that the pages show. */
-import { outlineProblem, type ReportedProblem, type Step } from '@secagg/conditions';
+import { outlineProblem, type ReportedProblem } from '@secagg/conditions/outline';
+import { type Step } from '@secagg/conditions/render';
 import { type Target } from '../target/target';
 import { getCommandStart } from './problems';
 

@@ -1,9 +1,10 @@
 /** Lists a service's problems for `status` and `doctor`, with the remedies worded for the person who reads them. */
 import { existsSync } from 'node:fs';
 import { type Overview, type RouterNodeStatus } from '@secagg/client';
-import { type Due } from '@secagg/coordinator-api';
-import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
-import { shellQuote } from '@secagg/host';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { type Actor, type Remedy } from '@secagg/conditions/condition';
+import { renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { getExecutable } from '../base/own-command';
 import { type Target } from '../target/target';

@@ -1,7 +1,7 @@
 /** The parts that the status reports of all services share. */
 import { type Overview } from '@secagg/client';
-import { type Due } from '@secagg/coordinator-api';
-import { getVerdict } from '@secagg/conditions';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { getVerdict } from '@secagg/conditions/verdict';
 import { CommandResult, ExitWithStatus } from '../base/output';
 import { formatProblem } from './problem-lines';
 import { type Target } from '../target/target';

@@ -1,6 +1,6 @@
 /** Finds the service to check, and fetches the report for its kind. */
 import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { SecaggError } from '@secagg/schema';
 import { type CommandOutput, type CommandResult, ExitWithStatus } from '../base/output';
 import { listSelection, readToken, withClient } from '../requests/clients';

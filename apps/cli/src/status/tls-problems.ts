@@ -1,7 +1,8 @@
 /** Adds the expiry of the TLS certificates that this command has received to a coordinator's overview. */
 import { type Overview } from '@secagg/client';
-import { renderCondition } from '@secagg/conditions';
-import { checkExpiries, ReceivedCertificates, shellQuote } from '@secagg/host';
+import { renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { checkExpiries, ReceivedCertificates } from '@secagg/host/tls/tls-expiry';
 import { type Target } from '../target/target';
 
 /** A coordinator behind another proxy does not know its certificate, and none knows this machine's copy of the root. */

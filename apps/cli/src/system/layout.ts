@@ -1,9 +1,10 @@
 /** The units, users and paths of an installation. They must agree with the files in deploy/systemd. */
 import { fileURLToPath } from 'node:url';
-import { INSTALLED_NODE_DIRECTORY, readLimitedFile } from '@secagg/host';
+import { INSTALLED_NODE_DIRECTORY } from '@secagg/host/gateway-lines';
+import { readLimitedFile } from '@secagg/host/limited-read';
 import { DEPLOY_URL } from '../base/deploy-files';
 
-export { BACKUP_DIRECTORY } from '@secagg/host';
+export { BACKUP_DIRECTORY } from '@secagg/host/backups/backup-timer';
 
 export const PREFIX = '/opt/secagg';
 export const EXECUTABLE = `${PREFIX}/bin/secagg`;

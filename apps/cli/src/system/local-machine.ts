@@ -1,8 +1,9 @@
 /** The machine on which this process runs. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readlinkSync } from 'node:fs';
-import { pause } from '@secagg/coordinator-api';
-import { fetchServedChain, readLimitedFile } from '@secagg/host';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { fetchServedChain } from '@secagg/host/tls/served-chain';
 import { type Account, type Machine, NOT_FOUND, type Outcome, type RunOptions, SYSTEM_PATH } from './machine';
 
 const COMMAND_TIMEOUT_MS = 300_000;

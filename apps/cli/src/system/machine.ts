@@ -1,6 +1,8 @@
 /** Everything that the installer needs from the operating system, so that specs can run it without root or systemd. */
 import { type X509Certificate } from 'node:crypto';
-import { type Environment, shellQuote, type SiteAddress } from '@secagg/host';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type SiteAddress } from '@secagg/host/tls/served-chain';
 import { CommandError } from '../base/output';
 
 export interface Account {

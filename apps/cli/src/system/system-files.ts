@@ -1,7 +1,7 @@
 /** Writes files with an exact mode and owner, whatever root's umask is. */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { createDirectories, writeAtomically } from '@secagg/host';
+import { createDirectories, writeAtomically } from '@secagg/host/disk';
 import { checkOutputFile } from '../base/files';
 import { type Account } from './machine';
 

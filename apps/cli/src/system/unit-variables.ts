@@ -1,7 +1,7 @@
 /** Computes the variables that systemd gives a unit's process, as systemd.exec(5) defines them. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { readLimitedFile } from '@secagg/host';
+import { readLimitedFile } from '@secagg/host/limited-read';
 import { parseVariableList, parseVariables, splitWords } from './environment-file';
 import { type Machine } from './machine';
 

@@ -1,6 +1,6 @@
 /** Detects that the default fleet directory, such as that of a trial, hides a local node of another fleet. */
 import { dirname, join, relative } from 'node:path';
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { FleetDirectory, readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { hasAuthority } from '../fleet-directory/fleet-lookup';
 import { readLocalSetUp } from '../node/node-directory';

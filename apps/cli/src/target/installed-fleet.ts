@@ -1,12 +1,13 @@
 /** Protects the maintainer's fleet from a change that was meant for a trial, and reports a change that misses it. */
 import { closeSync, constants, openSync, readSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { shellQuote } from '@secagg/host';
-import { decodeAuthorityKey } from '@secagg/protocol';
-import { type FleetDocuments, verifyFleet } from '@secagg/protocol/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { decodeAuthorityKey } from '@secagg/protocol/internal/auditor/authority-key';
+import { type FleetDocuments, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied, unlessRefused } from '@secagg/schema/internal';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { hasAuthority } from '../fleet-directory/fleet-lookup';
 import { verifyUnderFormerKey } from '../authority/publishing/former-roster';

@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { ConfigError, type Environment, formatWithVariable } from '@secagg/host';
+import { ConfigError, type Environment } from '@secagg/host/settings/read-settings';
+import { formatWithVariable } from '@secagg/host/shell-quote';
 import { getExecutable } from '../base/own-command';
 import {
   getConfigPath,

@@ -4,7 +4,8 @@
  */
 import { lstatSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { type Environment, exitCodes, HostFault } from '@secagg/host';
+import { exitCodes, HostFault } from '@secagg/host/faults';
+import { type Environment } from '@secagg/host/settings/read-settings';
 import { isRunThroughSudo } from '../base/own-command';
 import { isUrl } from '../base/parameter-roles';
 import { findControl, locate } from '../system/path-control';

@@ -4,10 +4,15 @@
  */
 import { existsSync } from 'node:fs';
 import { type CoordinatorClient, type RouterNodeClient } from '@secagg/client';
-import { type Environment, formatWithVariable, readCertificates, settingName } from '@secagg/host';
-import { isSignedBy } from '@secagg/protocol/internal';
+import { readCertificates } from '@secagg/host/public-files';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { settingName } from '@secagg/host/settings/setting';
+import { formatWithVariable } from '@secagg/host/shell-quote';
+import { isSignedBy } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
-import { clusterHash, isReadDenied, policyMessage } from '@secagg/schema/internal';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
 import { FleetDirectory, readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { findOnlyCluster, type KeyFinder, listFormerKeys } from '../fleet-directory/fleet-lookup';
 import { type FleetRecord } from '../fleet-directory/fleet-record';

@@ -1,6 +1,6 @@
 /** Lets a command in a node's container use the same data directory as the node. */
 import { join, resolve } from 'node:path';
-import { findVolumeNode } from '@secagg/host';
+import { findVolumeNode } from '@secagg/host/node-volume';
 import { replaceDataVariable } from '../node/data-override';
 import { NEW_NODE_SETTINGS } from '../node/node-directory';
 import { isOwnFile } from './local-service';

@@ -1,5 +1,5 @@
 /** Builds the environment of a command that runs as a service's user. */
-import { type Environment } from '@secagg/host';
+import { type Environment } from '@secagg/host/settings/read-settings';
 import { SYSTEM_PATH } from '../system/machine';
 import { type Host, type Service } from '../system/installed-services';
 

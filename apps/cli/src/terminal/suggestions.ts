@@ -1,6 +1,6 @@
 /** Builds commands that the user can paste into a shell. */
-import { formatWithVariable, shellQuote } from '@secagg/host';
-import { parseServiceUrl } from '@secagg/coordinator-api';
+import { formatWithVariable, shellQuote } from '@secagg/host/shell-quote';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { getExecutable } from '../base/own-command';
 import { toFlag } from '../base/parse';

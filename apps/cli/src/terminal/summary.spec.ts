@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatWithVariable } from '@secagg/host';
+import { formatWithVariable } from '@secagg/host/shell-quote';
 import { type Command } from 'commander';
 import { findTarget } from '../../test/support/find-target';
 import { json, loadSilentProgram, onTerminal, secagg } from '../../test/support/secagg';

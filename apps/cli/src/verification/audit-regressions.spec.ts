@@ -1,6 +1,9 @@
-import { buildRegressionReport, type RoundSummary, summariseRound, trackRegressions } from '@secagg/regressions';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { type RoundSummary, summariseRound } from '@secagg/regressions/summary';
+import { trackRegressions } from '@secagg/regressions/track';
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { verifyReport } from './audit-regressions';
 
 const fields = buildSignedFields(createSignedLayout({ pairs: { models: ['a'], maxRequests: 2500 } }));

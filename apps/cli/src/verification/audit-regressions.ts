@@ -1,17 +1,15 @@
 /** Recomputes a cluster's regressions from the transcripts, and compares them with the coordinator's report. */
 import { type CoordinatorClient } from '@secagg/client';
-import { auditTranscript } from '@secagg/protocol';
-import { publishedResult, roundEvidence } from '@secagg/protocol/internal';
-import {
-  buildRegressionReport,
-  describeDetection,
-  describeRegression,
-  type RoundSummary,
-  summariseWithinLimit,
-  trackRegressions,
-} from '@secagg/regressions';
+import { auditTranscript } from '@secagg/protocol/internal/auditor/audit-round';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
+import { describeRegression } from '@secagg/regressions/describe';
+import { describeDetection } from '@secagg/regressions/describe-limits';
+import { summariseWithinLimit } from '@secagg/regressions/follower';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { type RoundSummary } from '@secagg/regressions/summary';
+import { trackRegressions } from '@secagg/regressions/track';
 import { SecaggError } from '@secagg/schema';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { clusterName, type KeyFinder } from '../fleet-directory/fleet-lookup';
 import { type Verdict } from './verdict';

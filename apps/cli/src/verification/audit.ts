@@ -1,8 +1,13 @@
 /** Audits a round's transcript, and describes the verdict. */
-import { roundUpCost } from '@secagg/dp-noise/internal';
-import { exitCodes, HostFault } from '@secagg/host';
-import { type AuditedRound, auditTranscript, type PublishedResult } from '@secagg/protocol';
-import { auditFiles, falselyAttested, hex, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
+import { roundUpCost } from '@secagg/dp-noise/internal/round-up';
+import { exitCodes, HostFault } from '@secagg/host/faults';
+import { type AuditedRound, type PublishedResult } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol/internal/auditor/audit-round';
+import { falselyAttested } from '@secagg/protocol/internal/accountability/proofs/attested-outcome';
+import { auditFiles } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { clusterName, type KeyFinder } from '../fleet-directory/fleet-lookup';

@@ -1,8 +1,8 @@
 /** Verifies a round's decision proof, and optionally saves it or delivers it to a node. */
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
-import { decisionProofMessage } from '@secagg/schema/internal';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { replaceFile } from '../base/files';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';

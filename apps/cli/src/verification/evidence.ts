@@ -1,14 +1,11 @@
 /** Fetches, verifies and describes evidence of misbehaviour. */
-import {
-  authorityKeysOf,
-  hex,
-  type Misbehaviour,
-  verifyEvidence,
-  verifyFleet,
-  verifyReceiptEvidence,
-} from '@secagg/protocol/internal';
+import { verifyReceiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { type Misbehaviour, verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { authorityKeysOf, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError } from '@secagg/schema';
-import { decodeCanonical, evidenceMessage } from '@secagg/schema/internal';
+import { decodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { CommandResult, UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';

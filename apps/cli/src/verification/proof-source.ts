@@ -1,7 +1,7 @@
 /** Loads proofs from a file, standard input or a service. */
 import { isatty } from 'node:tty';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { readLimitedInput } from '@secagg/host';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { readLimitedInput } from '@secagg/host/limited-read';
 import { type ClusterHash } from '@secagg/schema';
 import { isUrl, withRole } from '../base/parameter-roles';
 import { readBytes } from '../base/files';

@@ -1,8 +1,8 @@
 /** Recomputes a parent's totals from the proofs of its cohorts' rounds. */
 import { type ParentClient } from '@secagg/client';
-import { checkTotal, openTotal } from '@secagg/protocol/internal';
+import { checkTotal, openTotal } from '@secagg/protocol/internal/cohorts/cohort-sums';
 import { SecaggError } from '@secagg/schema';
-import { type Total } from '@secagg/schema/internal';
+import { type Total } from '@secagg/schema/internal/messages/total';
 import { pluralise } from '../base/output';
 import { type Verdict } from './verdict';
 

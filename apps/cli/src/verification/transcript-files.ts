@@ -1,7 +1,8 @@
 /** Reads a transcript that has been saved as a directory. */
 import { readdirSync, statSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import { FileTooLargeError, MAX_FILE_BYTES } from '@secagg/host';
+import { FileTooLargeError } from '@secagg/host/faults';
+import { MAX_FILE_BYTES } from '@secagg/host/limited-read';
 import { transcriptMessage } from '@secagg/schema';
 import { readBytes } from '../base/files';
 import { CommandError } from '../base/output';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { listBackups } from '@secagg/host';
+import { listBackups } from '@secagg/host/backups/backup-files';
 import { needsLinux } from '@secagg/test-support/platform';
 import { checkBackupTimer } from '../../src/doctor/backup-timer';
 import { readShipped } from '../../src/system/layout';

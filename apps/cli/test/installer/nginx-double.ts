@@ -2,7 +2,7 @@
 import { type X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseCertificates } from '@secagg/host';
+import { parseCertificates } from '@secagg/host/tls/certificate-path';
 
 export const SITE = '/etc/nginx/conf.d/secagg.conf';
 export const NGINX_MAIN = '/etc/nginx/nginx.conf';

@@ -2,10 +2,12 @@
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { askToEnrol, type FleetDocuments, hex, verifyFleet } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { askToEnrol } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetDocuments, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
-import { rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { random } from '@secagg/test-support/random';
 import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
 import { readOnlineKeySerial, revokeOnlineSerial } from '../../src/fleet-directory/revocations';

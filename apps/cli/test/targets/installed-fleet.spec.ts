@@ -1,7 +1,7 @@
 /** Checks that a change reaches the fleet that the user means, on a machine with a maintainer. */
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { fleetDocumentsMessage } from '@secagg/schema/internal';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
 import { needsLinux } from '@secagg/test-support/platform';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';

@@ -1,5 +1,5 @@
 /** Shows which routers the recent published rounds include, as a grid. */
-import { type ClusterRouters, type RoundAttendance } from '@secagg/coordinator-api';
+import { type ClusterRouters, type RoundAttendance } from '@secagg/coordinator-api/coordinator/replies';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { useState } from 'preact/hooks';

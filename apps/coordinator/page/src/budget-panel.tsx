@@ -1,5 +1,5 @@
 /** Shows the remaining privacy budget, its history and how long it is projected to last. */
-import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
+import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api/coordinator/replies';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart.tsx';
 import { Explained } from '@secagg/dashboard/parts/explained.tsx';
@@ -7,7 +7,7 @@ import { formatDate, formatNumber, formatPercent } from '@secagg/dashboard/parts
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
 import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel.tsx';
 import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget.tsx';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 const SHARE_NOTE = 'Percentages are based on rho because, unlike epsilon, it adds up across rounds.';
 

@@ -5,11 +5,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildPairHistory } from '@secagg/coordinator-api';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
 import { findChanges, writeCaption } from '@secagg/dashboard/history/caption';
 import { listSeries } from '@secagg/dashboard/history/series';
 import { createRoundSimulator, type Traffic } from '@secagg/fixtures/uneven-rounds';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, hashSeed, shuffle, uniform } from '@secagg/test-support/random';
 import { parse } from 'csv-parse/sync';
 

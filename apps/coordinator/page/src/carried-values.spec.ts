@@ -1,5 +1,8 @@
 /** Builds the table and the charts from the simulated rounds of a fleet that carries totals. */
-import { buildPairHistory, type PublishedSignal, serveSignal, type Trends } from '@secagg/coordinator-api';
+import { type Trends } from '@secagg/coordinator-api/coordinator/replies';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { writeCaption } from '@secagg/dashboard/history/caption';
 import { buildChart } from '@secagg/dashboard/history/charts';
 import { describeStep, listSeries } from '@secagg/dashboard/history/series';
@@ -10,7 +13,7 @@ import { formatDate } from '@secagg/dashboard/parts/format';
 import { listSeries as listTrends } from '@secagg/dashboard/parts/measures';
 import { FIRST_DAY_MS } from '@secagg/fixtures/carrying-rounds';
 import { simulateSmallFleet } from '@secagg/fixtures/small-fleet';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 const stored = { signal: { cluster_hash: 'ab' }, privacy: { unit: 'request' } } as PublishedSignal;
 const rounds = simulateSmallFleet(45);

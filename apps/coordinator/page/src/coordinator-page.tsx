@@ -1,19 +1,19 @@
-import { arrangeProblems } from '@secagg/conditions';
+import { arrangeProblems } from '@secagg/conditions/layout';
 import {
   type ClusterBudget,
   type ClusterRouters,
   type ListedRound,
   type Overview,
-  type PublishedSignal,
   type RoundList,
   type RoundProgress,
   type WaitingEnrolments,
-} from '@secagg/coordinator-api';
+} from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import { type Polled, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel.tsx';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { useEffect, useState } from 'preact/hooks';
 import { AttendancePanel } from './attendance-panel';
 import { BudgetPanel } from './budget-panel';

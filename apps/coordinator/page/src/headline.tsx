@@ -1,5 +1,5 @@
 /** The top of the page: the fleet's verdict, its latest result, and the steps that lead to a first one. */
-import { type ListedRound, type Overview } from '@secagg/coordinator-api';
+import { type ListedRound, type Overview } from '@secagg/coordinator-api/coordinator/replies';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';

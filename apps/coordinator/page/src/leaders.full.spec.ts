@@ -1,9 +1,11 @@
 /** Measures how often the marks are wrong, in seeded fleets with twelve models and three tasks. */
-import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { type FleetRow, listFleetRows } from '@secagg/dashboard/models/fleet-rows';
 import { createRoundSimulator, type FleetOptions, type Traffic } from '@secagg/fixtures/uneven-rounds';
-import { buildRegressionReport } from '@secagg/regressions';
-import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 
 const MODELS = Array.from({ length: 12 }, (_, i) => `m${i}`);
 const TASKS = ['chat', 'code', 'general'];

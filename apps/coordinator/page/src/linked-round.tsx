@@ -1,6 +1,7 @@
 /** The view of the round that the page's URL names: its outcome, its parties, and the command that audits it. */
-import { listRoundFacts } from '@secagg/conditions';
-import { type RoundDetails, type RoundProgress } from '@secagg/coordinator-api';
+import { listRoundFacts } from '@secagg/conditions/round-facts';
+import { type RoundProgress } from '@secagg/coordinator-api/coordinator/replies';
+import { type RoundDetails } from '@secagg/coordinator-api/coordinator/round-details';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { formatDate, formatHour } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';

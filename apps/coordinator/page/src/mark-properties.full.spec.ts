@@ -1,11 +1,12 @@
 /** Checks that the marks never contradict the table, in seeded fleets whose models have uneven traffic and data. */
-import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { type FleetRow, listFleetRows } from '@secagg/dashboard/models/fleet-rows';
 import { type Cell, COLUMNS } from '@secagg/dashboard/models/rows';
 import { BUSIEST_FIRST, groupByTask } from '@secagg/dashboard/models/task-groups';
 import { createRoundSimulator, type FleetOptions, type Traffic } from '@secagg/fixtures/uneven-rounds';
-import { buildRegressionReport } from '@secagg/regressions';
-import { type DisplayedQuantity } from '@secagg/schema/internal';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 
 const MODELS = Array.from({ length: 7 }, (_, i) => `m${i}`);

@@ -5,10 +5,12 @@ import {
   type RoundList,
   type RoundProgress,
   type RoundStep,
-} from '@secagg/coordinator-api';
+} from '@secagg/coordinator-api/coordinator/replies';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCountdown } from '@secagg/dashboard/parts/format';
-import { formatDuration, formatOmitted, isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { formatOmitted } from '@secagg/schema/internal/short-list';
 import { type VNode } from 'preact';
 import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { FleetCommand } from './fleet-command';

@@ -1,6 +1,6 @@
 /** Lists the cluster's routers with their connectivity and rejections, and pending enrolments. */
-import { describeDecline } from '@secagg/conditions';
-import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api';
+import { describeDecline } from '@secagg/conditions/declines';
+import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api/coordinator/replies';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatDate, formatRelativeTime, toSentence } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel.tsx';

@@ -1,5 +1,6 @@
 /** Charts one metric across recent rounds, for the busiest models of one task that match the filter. */
-import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
+import { type TrendMeasure, type Trends } from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart.tsx';
 import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
@@ -17,16 +18,16 @@ import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 import { ModelSearch } from '@secagg/dashboard/view/model-search.tsx';
 import { createNameFilter } from '@secagg/dashboard/view/name-filter';
+import { clamp } from '@secagg/schema/internal/clamp';
 import {
   CAP_NOTE,
   capsLatency,
-  clamp,
   findEntry,
   LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   RANGE_NOTE,
-  splitKey,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { type JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 

@@ -1,5 +1,5 @@
 /** Declares who may call each operation. The coordinator does not start if an operation is missing here. */
-import { type Audience, type Operation } from '@secagg/http';
+import { type Audience, type Operation } from '@secagg/http/operation';
 
 /** An operation with a `role` has the audience `logins`, and needs no entry. */
 const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly string[]>> = {

@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { AuthenticationLog } from './authentication-log';
 
 let lines: object[];

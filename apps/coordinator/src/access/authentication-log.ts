@@ -1,8 +1,10 @@
 /** Logs failed authentications at a limited rate, so that an operator can find the cause of their alert. */
 import { type IncomingHttpHeaders } from 'node:http';
-import { parseReadProof } from '@secagg/protocol/internal';
+import { parseReadProof } from '@secagg/protocol/internal/core/fleet/signed-read';
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied, MINUTE_MS, problems, READ_HEADER } from '@secagg/schema/internal';
+import { isReadDenied, READ_HEADER } from '@secagg/schema/internal/messages/read-proof';
+import { problems } from '@secagg/schema/internal/problems';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Logger } from 'pino';
 
 const WINDOW_MS = 10 * MINUTE_MS;

@@ -5,7 +5,7 @@
  * The journal has the time of the recovery, but the clock may have been ahead then. The recovery also happened before
  * this process learned of it, and the monotonic clock dates that moment correctly after the wall clock is corrected.
  */
-import { type CoordinatorState } from '@secagg/protocol/internal';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 
 export class ReplayCutoff {
   private restoredAtMs: number | undefined;

@@ -1,6 +1,6 @@
 /** The conditions of the fleet's membership, committee and documents. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
-import { RAISE_VERSIONS } from '@secagg/host';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { RAISE_VERSIONS } from '@secagg/host/contact-conditions';
 import { formatDate, formatList, formatMissing, formatNames } from './format';
 import { DIAGNOSE_NODE } from './router-conditions';
 

@@ -1,4 +1,4 @@
-import { formatShortList } from '@secagg/schema/internal';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 
 export const formatTime = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString();

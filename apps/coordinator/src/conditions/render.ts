@@ -1,8 +1,9 @@
 /** Renders the coordinator's conditions for the people who run the fleet. */
-import { type Condition, formatAction, listProblems, type Reader, renderCondition } from '@secagg/conditions';
-import { type Due } from '@secagg/coordinator-api';
-import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { formatAction, listProblems, type Reader, renderCondition } from '@secagg/conditions/render';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 
 const READER: Reader = { actors: ['operator', 'authority'], quote: shellQuote };
 

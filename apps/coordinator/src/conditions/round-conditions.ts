@@ -1,5 +1,5 @@
 /** The conditions of a cluster's last round, and of the terms under which its rounds run. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { CHECK_NODE_STATUS, DIAGNOSE_NODE } from './router-conditions';
 
 interface Shortfall {

@@ -1,6 +1,8 @@
 /** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
-import { type Decline, defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration, getRetentionHours } from '@secagg/schema/internal';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { type Decline } from '@secagg/conditions/declines';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { getRetentionHours } from '@secagg/schema/internal/layout/round-defaults';
 import { formatList, formatMissing, formatNames } from './format';
 
 export const CHECK_NODE_STATUS: Remedy = {

@@ -1,4 +1,5 @@
-import { type Actor, type Condition, formatAction, renderCondition } from '@secagg/conditions';
+import { type Actor, type Condition } from '@secagg/conditions/condition';
+import { formatAction, renderCondition } from '@secagg/conditions/render';
 import { deferredForCommittee, lowTraffic } from './schedule-conditions';
 
 const FACTS = { cluster: 'eu', cause: 'of a cause', canStart: false };

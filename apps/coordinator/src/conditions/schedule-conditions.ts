@@ -1,6 +1,7 @@
 /** The conditions of a cluster's schedule and budget. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration, getRetentionHours } from '@secagg/schema/internal';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { getRetentionHours } from '@secagg/schema/internal/layout/round-defaults';
 
 interface NextStart {
   readonly cluster: string;

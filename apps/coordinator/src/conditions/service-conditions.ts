@@ -1,6 +1,6 @@
 /** The conditions of the coordinator's own process and configuration. */
-import { defineCondition } from '@secagg/conditions';
-import { DAY_MS } from '@secagg/dp-noise/internal';
+import { defineCondition } from '@secagg/conditions/condition';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
 
 export const shuttingDown = defineCondition({
   reason: 'shutting_down',

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { type FleetView, LocalFleet } from '@secagg/protocol/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { Contacts } from './contacts';
 import { type MemberLiveness } from './member-liveness';

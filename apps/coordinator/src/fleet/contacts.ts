@@ -1,8 +1,9 @@
 /** Determines when each node last contacted any replica, also before this process started. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Decline } from '@secagg/conditions';
-import { type Part } from '@secagg/host';
-import { findReliedTerms, type FleetView, listTermsNeedingConsent } from '@secagg/protocol/internal';
+import { type Decline } from '@secagg/conditions/declines';
+import { type Part } from '@secagg/host/parts';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { findReliedTerms, listTermsNeedingConsent } from '@secagg/protocol/internal/policy/weaker-terms';
 import { type ClusterHash, type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../state/runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';

@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { epochInForce, LocalFleet, newestEpoch } from '@secagg/protocol/internal';
+import { epochInForce } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { newestEpoch } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs } from './epochs';

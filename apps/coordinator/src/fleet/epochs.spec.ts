@@ -1,17 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { Changes } from '@secagg/http';
-import {
-  type CoordinatorState,
-  issueCertificate,
-  LocalFleet,
-  policyTerms,
-  signPolicy,
-  signRoster,
-  updateFleet,
-} from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { Changes } from '@secagg/http/changes';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { issueCertificate, policyTerms, signPolicy, signRoster } from '@secagg/protocol/internal/core/fleet/authority';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type Signed } from '@secagg/schema';
-import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs, epochNeeded } from './epochs';

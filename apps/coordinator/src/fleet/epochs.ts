@@ -2,17 +2,11 @@
  * Maintains an active epoch: starts a new one when needed, and retries if its setup times out. If one candidate is
  * absent, its seat stays empty until it returns (docs/design/protocol.md, "An empty seat").
  */
-import {
-  certificateOf,
-  type CoordinatorState,
-  type EpochState,
-  findPendingSetup,
-  isCurrent,
-  isSkippedEpoch,
-  proposeWithEmptySeat,
-  startEpoch,
-  verifyEpoch,
-} from '@secagg/protocol/internal';
+import { findPendingSetup, proposeWithEmptySeat, startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { isSkippedEpoch } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { type CoordinatorState, type EpochState } from '@secagg/protocol/internal/core/coordinator/state';
+import { isCurrent, verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { certificateOf } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../state/runtime-state';
 import { type MemberLiveness } from './member-liveness';

@@ -1,5 +1,7 @@
 /** Finds the routers that are proven to have sent an invalid input (docs/reference/malicious-routers.md). */
-import { type CoordinatorState, type FleetView, isClusterMember, sameBytes } from '@secagg/protocol/internal';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type FleetView, isClusterMember } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
 
 /**

@@ -1,5 +1,5 @@
 /** Defers warnings about missing nodes while a new fleet's nodes are joining. Probes and metrics are not affected. */
-import { JOINING_MS } from '@secagg/host';
+import { JOINING_MS } from '@secagg/host/logs';
 
 export class JoiningPeriod {
   private readonly endsAtMs = performance.now() + JOINING_MS;

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { type CoordinatorState, LocalFleet, startEpoch } from '@secagg/protocol/internal';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type FleetPolicy } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { MemberLiveness } from './member-liveness';
 
 const start = Date.UTC(2026, 0, 1);

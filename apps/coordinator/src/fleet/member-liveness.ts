@@ -1,13 +1,12 @@
 /** Tracks when each committee member last polled for work. In a fleet that anyone can read, this is only a hint. */
 import { type CommitteeFigures } from '@secagg/metrics';
 import {
-  type CoordinatorState,
   epochInForce,
   findPendingSetup,
   listEligibleCandidates,
-  minCommitteeSize,
-  serveTogether,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/coordinator/epochs';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { minCommitteeSize, serveTogether } from '@secagg/protocol/internal/core/epoch/verified-epoch';
 import { type MemberIndex } from '@secagg/schema';
 import { waitOfPhase } from '../state/live-rounds';
 

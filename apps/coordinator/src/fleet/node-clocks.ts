@@ -2,7 +2,7 @@
  * Detects a wrong clock at the coordinator from the times in the nodes' signed reads. The result is only reported, and
  * never changes the clock that the coordinator uses.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { clockOff } from '../conditions/service-conditions';
 
 /** A node polls at least once a minute, and signs a long poll with its own clock first. */

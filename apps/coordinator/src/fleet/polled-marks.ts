@@ -6,7 +6,8 @@
  * - The mark from which planning/periods.ts chooses the next period ({@link selectMark}).
  * - Whether the mark advances with the clock, which schedule/advancing-marks.ts reports ({@link extendSeries}).
  */
-import { MINUTE_MS, type RoundRange } from '@secagg/schema/internal';
+import { type RoundRange } from '@secagg/schema/internal/messages/round-list';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 export interface PolledMark {
   /** The earliest start of a period that the node accepts. */

@@ -1,6 +1,7 @@
 /** Publishes rounds in a local fleet, and checks what the status reports about the routers that they lack. */
-import { LocalFleet, type RoundState } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { random } from '@secagg/test-support/random';
 import { type AttendanceHistory, NO_ATTENDANCE } from '../store/attendance-store';
 import { addRound, checkRoundAttendance, explainAbsences } from './round-attendance';

@@ -2,9 +2,10 @@
  * Records which routers each published round includes, and why it lacks the others. The reasons rely on polls, which
  * are only hints, so they affect nothing but the status.
  */
-import { type Condition } from '@secagg/conditions';
-import { type RoundAttendance } from '@secagg/coordinator-api';
-import { listRouters, type RoundState } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type RoundAttendance } from '@secagg/coordinator-api/coordinator/replies';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { listRouters } from '@secagg/protocol/internal/core/round/periods';
 import { type PartyId } from '@secagg/schema';
 import { roundLacksRouters, routersMissRounds } from '../conditions/router-conditions';
 import { type AttendanceHistory, type KnownAbsences, type RouterHistory } from '../store/attendance-store';

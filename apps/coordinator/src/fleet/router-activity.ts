@@ -7,9 +7,10 @@
  * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
  * polls that other replicas have served.
  */
-import { type Decline } from '@secagg/conditions';
+import { type Decline } from '@secagg/conditions/declines';
 import { type SecaggError } from '@secagg/schema';
-import { MINUTE_MS, problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { extendSeries, type MarkSeries, type PolledMark, selectMark } from './polled-marks';
 import { parseRelease, type UserAgent } from './user-agent';
 

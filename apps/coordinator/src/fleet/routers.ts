@@ -1,5 +1,5 @@
 /** Looks up clusters and their routers in the signed fleet documents: the policy and the roster. */
-import { type FleetView, listEligibleRouters } from '@secagg/protocol/internal';
+import { type FleetView, listEligibleRouters } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type ClusterPolicy, type PartyId, SecaggError } from '@secagg/schema';
 
 /** Returns a cluster's policy, or undefined if the fleet policy does not list the cluster. */

@@ -1,8 +1,9 @@
 /** Runs the steps that share one journal transaction, and writes their events and side effects. */
 import { type Journal } from '@secagg/journal';
-import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol/internal';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type Role, type Step } from '@secagg/protocol/internal/core/role';
 import { SecaggError } from '@secagg/schema';
-import { encodeCanonical } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { failpoint } from '../failpoint';
 import { encodeEntry, getRoundKey, listDeletedKeys, roundsClosedBy } from '../store/journal-entries';
 import { type JournalEntry, type JournalTransaction, type TaskChange, type UsedNonce } from '../store/journal-log';

@@ -5,7 +5,7 @@
  * Every query also verifies that a shared database still has the commits that this process knows. If a failover has
  * lost them, the journal is recovered before any step runs.
  */
-import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import {
   advancePosition,
   type Checkpoint,

@@ -3,17 +3,16 @@
  * transaction under the journal lock, so only one of several replicas performs it.
  */
 import {
-  type CoordinatorEvent,
-  type CoordinatorState,
   hasSkipped,
   listUsedNumbers,
-  ofRoundKey,
   resumeAfterRollback,
   resumeFromBackup,
-  takeFreshness,
-  updateFleet,
-} from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal/core/coordinator/numbering';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type CoordinatorRole, type Decide, JournalBatch } from './journal-batch';
 import { parseEpochKey } from '../store/journal-entries';
 import { type ReplayedJournal, replayJournal } from './journal-replay';

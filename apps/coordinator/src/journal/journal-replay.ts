@@ -1,8 +1,8 @@
 /** Rebuilds the coordinator's state from the journal's entries. */
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { Journal } from '@secagg/journal';
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { decodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type CoordinatorRole, type Memory } from './journal-batch';
 import { decodeEntry, getEntryKey } from '../store/journal-entries';
 import { advancePosition, EMPTY_POSITION, type JournalPosition } from '../store/checkpoint';

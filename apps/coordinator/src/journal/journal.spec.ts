@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { emptyCoordinator, LocalFleet, startEpoch } from '@secagg/protocol/internal';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';

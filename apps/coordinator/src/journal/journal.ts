@@ -9,7 +9,8 @@
  *
  * journal-follower.ts holds the state, applies other replicas' entries and rebuilds the state.
  */
-import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol/internal';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type Step } from '@secagg/protocol/internal/core/role';
 import { SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type Decide, type JournalBatch } from './journal-batch';

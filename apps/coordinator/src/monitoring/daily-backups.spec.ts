@@ -1,13 +1,20 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BACKUP_DIRECTORY, formatBackupName, readServiceState, writeServiceState } from '@secagg/host';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { formatBackupName } from '@secagg/host/backups/backup-files';
+import { readServiceState, writeServiceState } from '@secagg/host/backups/backup-service';
+import { BACKUP_DIRECTORY } from '@secagg/host/backups/backup-timer';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type RuntimeState } from '../state/runtime-state';
 import { DailyBackups } from './daily-backups';
 
 // A coordinator without a unit reads the state from a fixed path.
-jest.mock('@secagg/host', () => ({ ...jest.requireActual<object>('@secagg/host'), readServiceState: jest.fn() }));
+jest.mock('@secagg/host/backups/backup-service', () => {
+  const actual = jest.requireActual<{ readServiceState: typeof readServiceState }>(
+    '@secagg/host/backups/backup-service',
+  );
+  return { ...actual, readServiceState: jest.fn(actual.readServiceState) };
+});
 
 describe('with the volume of the Compose service', () => {
   const identity = { id: '0000000a', startedEmpty: true, sinceMs: Date.now() };

@@ -1,19 +1,16 @@
 /** Reports the problems of the daily backups, if the coordinator has the shipped timer or the Compose service. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
+import { backupFailed, backupOverdue, databaseReplaced } from '@secagg/host/backups/backup-conditions';
+import { type DatabaseIdentity, listLostBackups } from '@secagg/host/backups/backup-files';
+import { readServiceState } from '@secagg/host/backups/backup-service';
 import {
   BACKUP_DIRECTORY,
-  backupFailed,
-  backupOverdue,
   type BackupTimer,
-  type DatabaseIdentity,
-  databaseReplaced,
-  getErrorMessage,
   hasBackupFailed,
-  listLostBackups,
   readBackupTimer,
-  readServiceState,
-} from '@secagg/host';
-import { type BackupReason } from '@secagg/schema/internal';
+} from '@secagg/host/backups/backup-timer';
+import { getErrorMessage } from '@secagg/host/faults';
+import { type BackupReason } from '@secagg/schema/internal/backup-reasons';
 import { type RuntimeState } from '../state/runtime-state';
 
 export interface BackupHealth {

@@ -1,5 +1,5 @@
 /** The log message of each journal event. */
-import { type CoordinatorEvent } from '@secagg/protocol/internal';
+import { type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
 
 /** Contributions are not logged, because a busy round receives hundreds of them per second. */
 type LoggedEventType = Exclude<CoordinatorEvent['type'], 'contribution-accepted'>;

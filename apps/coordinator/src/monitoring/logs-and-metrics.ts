@@ -1,11 +1,16 @@
 /** Records the coordinator's activity in logs and metrics. Never records secrets or values from a contribution. */
-import { failureFields } from '@secagg/host';
-import { asSecaggError } from '@secagg/http';
+import { failureFields } from '@secagg/host/logs';
+import { asSecaggError } from '@secagg/http/problem';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type PublishedResult } from '@secagg/protocol';
-import { type CoordinatorEvent, type CoordinatorState, ofRoundKey, type RoundState } from '@secagg/protocol/internal';
+import {
+  type CoordinatorEvent,
+  type CoordinatorState,
+  type RoundState,
+} from '@secagg/protocol/internal/core/coordinator/state';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type SecaggError } from '@secagg/schema';
-import { voteBodyMessage } from '@secagg/schema/internal';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { type Logger } from 'pino';
 import { EVENT_MESSAGES } from './event-messages';
 import { type RuntimeState } from '../state/runtime-state';

@@ -2,18 +2,19 @@
  * Determines whether this coordinator is ready to run rounds. The result appears in `/readyz`, the log and a metric
  * (docs/reference/troubleshooting.md, "Readiness and what to do").
  */
-import { type Condition } from '@secagg/conditions';
-import { ReadinessLog, toFleetCondition } from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { toFleetCondition } from '@secagg/host/fleet-conditions';
+import { ReadinessLog } from '@secagg/host/logs';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import {
   certificateProblem,
   clusterUnknown,
   documentProblems,
-  type FleetView,
-  freshnessOf,
   nameProblems,
-} from '@secagg/protocol/internal';
-import { type CoordinatorReason, type NotReady } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal/core/fleet/fleet-problems';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { freshnessOf } from '@secagg/protocol/internal/core/fleet/freshness';
+import { type CoordinatorReason, type NotReady } from '@secagg/schema/internal/readiness';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';

@@ -1,15 +1,11 @@
 /** Watches the TLS certificate that the nginx site of `secagg service install` serves for this coordinator. */
-import { type Condition } from '@secagg/conditions';
-import {
-  checkExpiries,
-  checkSite,
-  type Environment,
-  findMachineRoot,
-  findMissingSiteFile,
-  type TlsExpiry,
-  tlsFileMissing,
-  tlsUnchecked,
-} from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { findMachineRoot } from '@secagg/host/database-record';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { checkSite } from '@secagg/host/tls/site-check';
+import { findMissingSiteFile } from '@secagg/host/tls/site-files';
+import { tlsFileMissing, tlsUnchecked } from '@secagg/host/tls/tls-conditions';
+import { checkExpiries, type TlsExpiry } from '@secagg/host/tls/tls-expiry';
 
 /** A renewal ends the warning within this time. Each check is one local handshake. */
 export const SITE_CHECK_INTERVAL_MS = 5000;

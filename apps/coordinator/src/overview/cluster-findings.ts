@@ -1,9 +1,9 @@
 /** Detects the conditions that follow from a cluster's past rounds and its terms. They never block a result. */
-import { type Condition } from '@secagg/conditions';
-import { type ListedRound } from '@secagg/coordinator-api';
-import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
+import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal/core/round/periods';
 import { type ClusterPolicy } from '@secagg/schema';
-import { formatOmitted } from '@secagg/schema/internal';
+import { formatOmitted } from '@secagg/schema/internal/short-list';
 import { type Excuse, noNoise, noPeriods } from '../conditions/round-conditions';
 import { invalidInputs, routersDecline } from '../conditions/router-conditions';
 import { type NextFacts } from '../schedule/obstacles';

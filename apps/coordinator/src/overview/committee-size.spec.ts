@@ -1,5 +1,7 @@
-import { type FleetView, LocalFleet, recommendTerms } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { random } from '@secagg/test-support/random';
 import { checkCommitteeSize } from './committee-size';
 

@@ -1,8 +1,9 @@
 /** Detects a fleet of several owners that has outgrown its committee, which never grows automatically. */
-import { type Condition } from '@secagg/conditions';
-import { type FleetView, leastColluders, listEligibleRouters, recommendCommittee } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type FleetView, leastColluders, listEligibleRouters } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { recommendCommittee } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { type ClusterPolicy } from '@secagg/schema';
-import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
 import { smallCommittee } from '../conditions/fleet-conditions';
 import { listRosterRouters } from '../fleet/routers';
 

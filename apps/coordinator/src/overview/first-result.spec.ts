@@ -1,4 +1,4 @@
-import { type ListedRound } from '@secagg/coordinator-api';
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
 import { listFirstSteps } from './first-result';
 
 type Facts = Parameters<typeof listFirstSteps>[0];

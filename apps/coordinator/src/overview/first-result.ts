@@ -1,5 +1,5 @@
 /** Lists the steps that lead a cluster to its first usable result. */
-import { type ListedRound, type Overview } from '@secagg/coordinator-api';
+import { type ListedRound, type Overview } from '@secagg/coordinator-api/coordinator/replies';
 import { type TriggeredCluster } from '../cluster-config';
 import { type ClusterHealth } from './health';
 

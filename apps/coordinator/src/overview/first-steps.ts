@@ -1,5 +1,5 @@
-import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { fleetForming, noRouters } from '../conditions/fleet-conditions';
 import { listRosterRouters } from '../fleet/routers';
 

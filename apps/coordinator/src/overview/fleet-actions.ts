@@ -1,15 +1,12 @@
 /** Detects the conditions of the fleet's committee and documents. */
-import { type Condition } from '@secagg/conditions';
-import { type Overview } from '@secagg/coordinator-api';
-import {
-  certificateOf,
-  type FleetView,
-  type FreshnessStatus,
-  isRenewalDue,
-  minCommitteeSize,
-} from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { minCommitteeSize } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { isRenewalDue } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { certificateOf, type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type FreshnessStatus } from '@secagg/protocol/internal/core/fleet/freshness';
 import { type Certificate, type FreshnessKey } from '@secagg/schema';
-import { unlessRefused } from '@secagg/schema/internal';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import {
   approval,
   certificateEnds,

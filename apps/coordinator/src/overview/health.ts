@@ -2,19 +2,17 @@
  * Decides whether the fleet can produce its next result on time. Every problem with the severity `broken` comes from
  * here, so `secagg status`, the dashboard and the paging alert agree. Nothing here reads the store.
  */
-import { type Condition } from '@secagg/conditions';
-import { type Overview } from '@secagg/coordinator-api';
-import { quorum } from '@secagg/crypto/internal';
-import {
-  type CoordinatorState,
-  countRouters,
-  epochInForce,
-  findOnlineKey,
-  freshnessOf,
-  isSkippedEpoch,
-  pastRounds,
-  waitingEnrolments,
-} from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { quorum } from '@secagg/crypto/internal/replication/committee';
+import { waitingEnrolments } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { epochInForce } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { isSkippedEpoch } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { freshnessOf } from '@secagg/protocol/internal/core/fleet/freshness';
+import { findOnlineKey } from '@secagg/protocol/internal/core/fleet/lifetimes';
+import { countRouters } from '@secagg/protocol/internal/core/round/periods';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type ListedRound } from '@secagg/coordinator-api';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type PartyId } from '@secagg/schema';
 import { listDue } from '../conditions/render';
 import { lowTraffic } from '../conditions/schedule-conditions';

@@ -1,9 +1,12 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
-import { type Condition } from '@secagg/conditions';
-import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
-import { type FleetCommands } from '@secagg/host';
-import { type CoordinatorState, documentsReport, listAbsent, pastRounds, roundKey } from '@secagg/protocol/internal';
-import { type RejectedScrapes } from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { type ClusterBudget, type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { type FleetCommands } from '@secagg/host/fleet-commands';
+import { listAbsent, pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { documentsReport } from '@secagg/protocol/internal/core/fleet/freshness';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { type RejectedScrapes } from '@secagg/host/monitor/rejected-scrapes';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster, listDue } from '../conditions/render';

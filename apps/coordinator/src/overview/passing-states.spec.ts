@@ -1,8 +1,11 @@
-import { type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState, pastRounds, waitingEnrolments } from '@secagg/protocol/internal';
+import { type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { waitingEnrolments } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { omitPassingStates } from './passing-states';
 
-jest.mock('@secagg/protocol/internal', () => ({ pastRounds: jest.fn(), waitingEnrolments: jest.fn() }));
+jest.mock('@secagg/protocol/internal/core/coordinator/past-rounds', () => ({ pastRounds: jest.fn() }));
+jest.mock('@secagg/protocol/internal/core/coordinator/enrolments', () => ({ waitingEnrolments: jest.fn() }));
 
 const RESULT_MS = 1000;
 const router = { atMs: RESULT_MS, invitation: { roles: ['router', 'committee'], cluster: 'a' } };

@@ -1,6 +1,8 @@
 /** Recognises the problems that a healthy fleet passes through, during which the operator can only wait. See ADR 292. */
-import { type Due, type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState, pastRounds, type WaitingEnrolment, waitingEnrolments } from '@secagg/protocol/internal';
+import { type Due, type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { waitingEnrolments } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState, type WaitingEnrolment } from '@secagg/protocol/internal/core/coordinator/state';
 
 const FORMING = ['no_routers', 'fleet_forming'];
 

@@ -1,6 +1,8 @@
-import { type CoordinatorState, LocalFleet } from '@secagg/protocol/internal';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type EvidenceKind } from '@secagg/schema';
-import { DAY_MS, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { checkEvidence } from './recent-evidence';
 

@@ -1,8 +1,9 @@
 /** Reports recent evidence of misbehaviour, other than invalid inputs, which have their own condition. */
-import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, sameBytes } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { misbehaviourProven } from '../conditions/router-conditions';
 
 const REPORTED_FOR_MS = 7 * DAY_MS;

@@ -1,13 +1,9 @@
 /** Adds a cluster's regressions, and any lack of history, to the overview. */
-import { type Condition } from '@secagg/conditions';
-import { type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState } from '@secagg/protocol/internal';
-import {
-  getRegressionStatus,
-  listHistoryConditions,
-  listRegressionConditions,
-  RETAINED_ROUNDS,
-} from '@secagg/regressions';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Overview } from '@secagg/coordinator-api/coordinator/replies';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { getRegressionStatus, listHistoryConditions, listRegressionConditions } from '@secagg/regressions/problems';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { historyRecovering, historyRestored, retentionTooShort } from '../conditions/service-conditions';
 import { type Config } from '../config';
 import { type LiveClusters } from '../planning/clusters';

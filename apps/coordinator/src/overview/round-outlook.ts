@@ -2,7 +2,9 @@
  * Decides whether a cluster's next round can succeed. Each cause alone may leave enough routers, so they must be counted
  * together (docs/design/adr/0343-one-answer-about-the-next-round.md).
  */
-import { type Condition, type Decline, getVerdict } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Decline } from '@secagg/conditions/declines';
+import { getVerdict } from '@secagg/conditions/verdict';
 import {
   consentMissing,
   rosterTooSmall,

@@ -1,6 +1,6 @@
 /** Exports the overview's verdict, so that a problem needs no metric or alert of its own. */
-import { getVerdict } from '@secagg/conditions';
-import { type Due } from '@secagg/coordinator-api';
+import { getVerdict } from '@secagg/conditions/verdict';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 
 /** If the overview takes longer, the earlier verdict no longer counts. */

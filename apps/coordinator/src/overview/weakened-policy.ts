@@ -1,5 +1,6 @@
 /** Finds the terms that members must consent to. A node reports only that it declines, and not which terms it accepted. */
-import { findReliedTerms, type FleetView, listWeakerTerms, type ReliedTerms } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { findReliedTerms, listWeakerTerms, type ReliedTerms } from '@secagg/protocol/internal/policy/weaker-terms';
 import { type ClusterHash } from '@secagg/schema';
 import { type WeakenedPolicy } from '../conditions/router-conditions';
 

@@ -1,5 +1,6 @@
 /** Applies the active policy's layout to a plan, so that a new policy takes effect without a reload. */
-import { applySignedLayout, type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { applySignedLayout } from '@secagg/protocol/internal/core/round/signed-layout';
 import { type ClusterPlan } from '../cluster-config';
 import { withSignedUnit } from './conversion';
 

@@ -1,12 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { coordinatorRole, LocalFleet, runCommittee } from '@secagg/protocol/internal';
-import {
-  accumulate,
-  decodeCanonical,
-  defaultFields,
-  encodeCanonical,
-  getAdaptiveMinimum,
-} from '@secagg/schema/internal';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type ClusterPlan } from '../cluster-config';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withTargetCost } from './round-cost';

@@ -4,8 +4,9 @@
  *
  * Privacy is unchanged, because participation is public and nodes compute the cost from the announcement.
  */
-import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
-import { getAdaptiveMinimum } from '@secagg/schema/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
 import { type ClusterPlan } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 

@@ -1,16 +1,13 @@
 /** Predicts how a cluster's plan will spend the budget, for the coordinator's own outlook and for those of its nodes. */
-import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
+import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api/coordinator/replies';
 import { type Budget, type LedgerState, rhoToBudgetUnits } from '@secagg/dp-noise';
-import {
-  type Balance,
-  computeBudgetOutlook,
-  countRemainingRounds,
-  type Schedule,
-  unitsToRho,
-  windowMs,
-} from '@secagg/dp-noise/internal';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { countRemainingRounds, windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { computeBudgetOutlook, type Schedule } from '@secagg/dp-noise/internal/ledger/outlook';
+import { type Balance } from '@secagg/dp-noise/internal/ledger/window';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type TriggeredCluster } from '../cluster-config';
 import { estimateCost, estimateNextCost, withTargetCost } from './round-cost';
 

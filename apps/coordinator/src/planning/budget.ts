@@ -5,23 +5,22 @@
  * The ledger counts in budget units, and the reports convert them to rho and epsilon. round-cost.ts predicts the cost
  * of the next round, and budget-forecast.ts predicts how long the budget will last.
  */
-import { type ClusterBudget } from '@secagg/coordinator-api';
+import { type ClusterBudget } from '@secagg/coordinator-api/coordinator/replies';
 import { type Budget, type LedgerState, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
-import { type Balance, getSecondsUntilDay, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { getSecondsUntilDay } from '@secagg/dp-noise/internal/ledger/outlook';
+import { type Balance, ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { type BudgetFigures } from '@secagg/metrics';
+import { checkRoom, clusterLedger } from '@secagg/protocol/internal/core/coordinator/ledger';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState, type PastRounds } from '@secagg/protocol/internal/core/coordinator/state';
 import {
   breaksPromise,
-  checkRoom,
   clusterBudget,
-  clusterLedger,
-  type CoordinatorState,
-  describeSampling,
-  pastRounds,
-  type PastRounds,
   protectionStatement,
   whileCounted,
-  windowEpsilon,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/round/budget';
+import { describeSampling, windowEpsilon } from '@secagg/protocol/internal/stored-rounds/sampled-ledger';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { findCluster, requireCluster } from '../fleet/routers';

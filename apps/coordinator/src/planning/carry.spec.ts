@@ -1,8 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { type Decline } from '@secagg/conditions';
+import { type Decline } from '@secagg/conditions/declines';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
-import { buildSignedFields, createSignedLayout, DAY_MS, nameFields, type RoundRange } from '@secagg/schema/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { nameFields } from '@secagg/schema/internal/layout/fields';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type RoundRange } from '@secagg/schema/internal/messages/round-list';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type ClusterPlan } from '../cluster-config';
 import { planCarrying } from './carry';
 

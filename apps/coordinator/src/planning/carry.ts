@@ -1,14 +1,11 @@
 /** Adds the totals that are due to a round's plan (docs/reference/rounds.md, "Carried totals"). */
-import { type Decline } from '@secagg/conditions';
-import {
-  type CoordinatorState,
-  getCarryingMinimum,
-  getPeriodMinimum,
-  pastRounds,
-  planCarried,
-  PREPARATION_MS,
-  type RoundPlan,
-} from '@secagg/protocol/internal';
+import { type Decline } from '@secagg/conditions/declines';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { getCarryingMinimum, getPeriodMinimum } from '@secagg/protocol/internal/core/round/periods';
+import { PREPARATION_MS } from '@secagg/protocol/internal/core/round/preparation-time';
+import { planCarried } from '@secagg/protocol/internal/core/round/span-schedule';
 import { type ClusterPlan } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
 import { withActiveFields } from './active-fields';

@@ -1,7 +1,7 @@
 /** The clusters that this coordinator runs rounds for. Their configuration can be reloaded at run time. */
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { SecaggError } from '@secagg/schema';
-import { type RoundOverrides } from '@secagg/schema/internal';
+import { type RoundOverrides } from '@secagg/schema/internal/messages/operator';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { type Config } from '../config';

@@ -3,7 +3,7 @@
  * it starts no round until its authority converts it with `secagg fleet upgrade`. Ordinary rounds are no substitute,
  * because they could share more than the nodes' owners have accepted.
  */
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type ClusterPlan } from '../cluster-config';
 import { summarise } from '../conditions/render';
 import { clusterUnconverted } from '../conditions/service-conditions';

@@ -1,13 +1,11 @@
 /** Lets a round's deadline follow the roster and the signed pairs (docs/reference/rounds.md, "When a router sends"). */
-import {
-  COORDINATOR_BYTES_PER_MS,
-  estimateProvenBytes,
-  findQuotaRowsMs,
-  type FleetView,
-  NODE_BYTES_PER_MS,
-  PREPARATION_MS,
-} from '@secagg/protocol/internal';
-import { ROWS_PER_NODE, SCORES_PER_PAIR, unlessRefused } from '@secagg/schema/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { COORDINATOR_BYTES_PER_MS, NODE_BYTES_PER_MS } from '@secagg/protocol/internal/core/round/attestation-time';
+import { findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal/core/round/preparation-time';
+import { estimateProvenBytes } from '@secagg/protocol/internal/core/verified-inputs/capacity';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { withRosterLimit } from './participant-limit';

@@ -5,9 +5,9 @@
  * round. It is at least 1,000 if that fits, so that small fleets retain their word sizes and deadlines. A configured
  * value is honoured, because closing a round early can be deliberate.
  */
-import { type Condition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type ClusterPlan } from '../cluster-config';
 import { roundTooSmall } from '../conditions/service-conditions';
 import { eligibleRouters } from '../fleet/routers';

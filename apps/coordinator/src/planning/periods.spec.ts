@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
 import { createPolledMark } from '../fleet/polled-marks';

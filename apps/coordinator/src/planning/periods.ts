@@ -6,15 +6,13 @@
  * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
  * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
  */
-import {
-  type CoordinatorState,
-  type FleetView,
-  getPeriodMinimum,
-  getShortestPeriod,
-  pastRounds,
-} from '@secagg/protocol/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { getPeriodMinimum } from '@secagg/protocol/internal/core/round/periods';
+import { getShortestPeriod } from '@secagg/protocol/internal/core/router/elapsed-period';
 import { SecaggError } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { type RouterMark } from '../fleet/router-activity';

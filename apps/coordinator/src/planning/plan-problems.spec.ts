@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type ClusterHash, type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type ClusterPlan } from '../cluster-config';
 import { buildBudgetReport } from './budget';
 import { listScheduleProblems, listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';

@@ -2,20 +2,19 @@
  * Checks a cluster's configuration against the active fleet policy. Reports each plan field that violates the policy,
  * and warns about schedules that do not fit. This lets operators see problems before a round is due.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DAY_MS, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
-import { ConfigError } from '@secagg/host';
-import {
-  type CheckName,
-  clusterBudget,
-  clusterLedger,
-  type CoordinatorState,
-  findScheduleProblem,
-  type FleetView,
-  getHighestMinimum,
-  leastColluders,
-} from '@secagg/protocol/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
+import { ConfigError } from '@secagg/host/settings/read-settings';
+import { type CheckName } from '@secagg/protocol/internal/core/checks/check';
+import { clusterLedger } from '@secagg/protocol/internal/core/coordinator/ledger';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type FleetView, leastColluders } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { clusterBudget } from '@secagg/protocol/internal/core/round/budget';
+import { findScheduleProblem } from '@secagg/protocol/internal/core/round/schedule-advice';
+import { getHighestMinimum } from '@secagg/protocol/internal/core/router/round-bounds';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { rosterTooSmall } from '../conditions/router-conditions';

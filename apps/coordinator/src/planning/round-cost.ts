@@ -9,21 +9,18 @@
  * - The final cost replaces the charge once the round is published. It is lower if more routers added their noise.
  */
 import { type DayTotal, type LedgerState, type NoisePlan, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { costOfRound, honestQuorum, sumDays, unitsToRho } from '@secagg/dp-noise/internal';
-import {
-  allocatedRho,
-  clusterBudget,
-  clusterLedger,
-  clusterPolicy,
-  type CoordinatorState,
-  type FleetView,
-  leastColluders,
-  planLayout,
-  type RoundPlan,
-  withPrivacyErrors,
-} from '@secagg/protocol/internal';
+import { costOfRound, unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { sumDays } from '@secagg/dp-noise/internal/ledger/outlook';
+import { honestQuorum } from '@secagg/dp-noise/internal/mechanism/plan-noise';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { allocatedRho, clusterLedger } from '@secagg/protocol/internal/core/coordinator/ledger';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { clusterPolicy, type FleetView, leastColluders } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { clusterBudget } from '@secagg/protocol/internal/core/round/budget';
+import { planLayout } from '@secagg/protocol/internal/core/round/planned-layout';
+import { withPrivacyErrors } from '@secagg/protocol/internal/core/round/privacy';
 import { type FleetPolicy } from '@secagg/schema';
-import { unlessRefused } from '@secagg/schema/internal';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type ClusterPlan } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
 import { withActiveFields } from './active-fields';

@@ -6,18 +6,16 @@
  * fields, the fields and the cost determine the noise, the noise determines the width of a word, and that width
  * determines the cipher suite.
  */
-import { pieces, suiteHasRoom } from '@secagg/crypto/internal';
-import {
-  chooseSuite,
-  clusterPolicy,
-  countRouters,
-  fitParticipants,
-  type FleetView,
-  noiseStdDevUnits,
-  planInputs,
-  planLayout,
-} from '@secagg/protocol/internal';
-import { requiredWordBits } from '@secagg/schema/internal';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { suiteHasRoom } from '@secagg/crypto/internal/suites/suite';
+import { clusterPolicy, type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { chooseSuite } from '@secagg/protocol/internal/core/round/choose-suite';
+import { countRouters } from '@secagg/protocol/internal/core/round/periods';
+import { planLayout } from '@secagg/protocol/internal/core/round/planned-layout';
+import { noiseStdDevUnits } from '@secagg/protocol/internal/core/round/privacy';
+import { fitParticipants } from '@secagg/protocol/internal/core/verified-inputs/capacity';
+import { planInputs } from '@secagg/protocol/internal/core/verified-inputs/terms';
+import { requiredWordBits } from '@secagg/schema/internal/layout/layout';
 import { type ClusterPlan } from '../cluster-config';
 import { getAssumedColluders, getTargetUnits, planRoundNoise, type RoundNoise } from './round-cost';
 import { withActiveFields } from './active-fields';

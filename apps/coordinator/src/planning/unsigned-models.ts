@@ -2,9 +2,9 @@
  * Warns about configured models that rounds omit, because the policy's signed list takes precedence. This is not a
  * lasting problem, because the authority removes a model without editing the coordinator's file.
  */
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Logger } from 'pino';
 import { type TriggeredCluster } from '../cluster-config';
 

@@ -1,5 +1,6 @@
 /** Distinguishes an outage of PostgreSQL from a failure that retrying cannot fix, and logs both. */
-import { getErrorMessage, isTlsCode } from '@secagg/host';
+import { isTlsCode } from '@secagg/host/contact-problem';
+import { getErrorMessage } from '@secagg/host/faults';
 import pg from 'pg';
 import { type Logger } from 'pino';
 import { isUnavailable, type StoreFailures } from '../store/store-failures';

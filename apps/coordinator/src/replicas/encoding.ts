@@ -1,5 +1,5 @@
 /** Checks that a PostgreSQL database can store any name of a model or a task. */
-import { ConfigError } from '@secagg/host';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 import { CREATE_DATABASE, describeUnsuitableEncoding } from '@secagg/postgres';
 import { type Kysely, sql } from 'kysely';
 import { type Logger } from 'pino';

@@ -1,5 +1,5 @@
 /** Follows the entries that other replicas append to the journal, through notifications and by polling. */
-import { type BackgroundTasks } from '@secagg/host';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { PostgresClient } from '@secagg/postgres';
 import { type CoordinatorJournal } from '../journal/journal';
 import { createUnavailableError } from '../store/store-failures';

@@ -4,7 +4,7 @@
  */
 import { type DatabaseSync } from 'node:sqlite';
 import { openSqlite, selectColumn } from '@secagg/journal/sqlite';
-import { acceptedContribution } from '@secagg/protocol/internal';
+import { acceptedContribution } from '@secagg/protocol/internal/core/coordinator/round-helpers';
 import { type Kysely, sql } from 'kysely';
 import { encodeEntry } from '../store/journal-entries';
 import { type Migration, migrate, migrations, postgresTypes, rejectUnknownVersions } from '../store/migrations';

@@ -5,7 +5,8 @@
  * for batches in progress, sees every earlier contribution and excludes all later ones.
  */
 import { type Bytes, type PartyId, SecaggError, type Signed } from '@secagg/schema';
-import { clamp, decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type Pool, type PoolClient } from 'pg';
 import { type SharedTransaction } from '../store/journal-log';
 

@@ -2,7 +2,7 @@
  * Detects a pooler in transaction mode. Such a pooler runs a client's statements in any of its server sessions, which
  * may lack the settings of `beginSession`. Commits can then be asynchronous, and prepared statements can be missing.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Pool } from 'pg';
 import { type Logger } from 'pino';
 import { summarise } from '../conditions/render';

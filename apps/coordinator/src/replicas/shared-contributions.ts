@@ -3,7 +3,8 @@
  * state, and inserted in batches outside the journal. The database rejects a batch if that state was out of date or the
  * round has closed, in which case the batch is validated again.
  */
-import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/protocol/internal';
+import { acceptedHeader } from '@secagg/protocol/internal/core/coordinator/round-helpers';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type CoordinatorJournal } from '../journal/journal';

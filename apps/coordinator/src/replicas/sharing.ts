@@ -1,6 +1,7 @@
 /** The information that replicas exchange: cluster configuration and node activity. */
 import { createHash } from 'node:crypto';
-import { ConfigError, type Part } from '@secagg/host';
+import { type Part } from '@secagg/host/parts';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 import { type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../state/runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';

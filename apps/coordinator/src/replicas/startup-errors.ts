@@ -1,5 +1,6 @@
 /** Explains why the coordinator cannot start on a PostgreSQL database. No message contains any part of a password. */
-import { exitCodes, getErrorMessage, HostFault, isTlsCode } from '@secagg/host';
+import { isTlsCode } from '@secagg/host/contact-problem';
+import { exitCodes, getErrorMessage, HostFault } from '@secagg/host/faults';
 import { adviseOnPassword, type DatabaseUrl, ENCODING_ADVICE, isAuthenticationFailure } from '@secagg/postgres';
 import { SecaggError } from '@secagg/schema';
 import { parseUrl, SETTING } from './connect';

@@ -1,14 +1,14 @@
 /** Background tasks that any replica can run. They are queued in the same transaction as the event that causes them. */
-import { type CiphertextSum } from '@secagg/crypto/internal';
-import { type Part } from '@secagg/host';
+import { type CiphertextSum } from '@secagg/crypto/internal/suites/vector-cipher';
+import { type Part } from '@secagg/host/parts';
+import { isOpenable } from '@secagg/protocol/internal/core/coordinator/open-sums';
+import { acceptedContribution } from '@secagg/protocol/internal/core/coordinator/round-helpers';
 import {
-  acceptedContribution,
   type CoordinatorEvent,
   type CoordinatorState,
-  isOpenable,
   type RoundState,
-} from '@secagg/protocol/internal';
-import { isFinalPhase } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal/core/coordinator/state';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { sql } from 'kysely';
 import { type RuntimeState } from '../state/runtime-state';
 import { getRoundKey } from '../store/journal-entries';

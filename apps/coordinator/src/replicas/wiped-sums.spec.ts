@@ -1,5 +1,5 @@
-import { WordSum } from '@secagg/crypto/internal';
-import { type RoundState } from '@secagg/protocol/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { TaskRunner } from './tasks';
 
 jest.mock('../rounds/round-driver', () => ({ publish: () => Promise.reject(new Error('cannot publish')) }));

@@ -1,15 +1,15 @@
 /** Serves the simulated rounds of a fleet that carries totals, and compares the results with its true traffic. */
-import {
-  buildPairHistory,
-  describedSignalSchema,
-  pairHistorySchema,
-  type PublishedSignal,
-  serveSignal,
-} from '@secagg/coordinator-api';
+import { describedSignalSchema } from '@secagg/coordinator-api/described-signal';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { pairHistorySchema } from '@secagg/coordinator-api/history/schema';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { FIRST_DAY_MS } from '@secagg/fixtures/carrying-rounds';
 import { simulateSmallFleet, SMALL_FLEET_MODELS, TRUE_VALUES } from '@secagg/fixtures/small-fleet';
 import { createRoundSimulator } from '@secagg/fixtures/uneven-rounds';
-import { DAY_MS, listPublishedKeys, readDisplayedValue, selectCompatible } from '@secagg/schema/internal';
+import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { selectCompatible } from '@secagg/schema/internal/layout/pool-rounds';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { buildTrends } from './trends';
 
 const stored = {

@@ -1,5 +1,5 @@
 /** Tests how the coordinator reads and caches the rounds of its histories. */
-import { type PairHistory, pairHistorySchema } from '@secagg/coordinator-api';
+import { type PairHistory, pairHistorySchema } from '@secagg/coordinator-api/history/schema';
 import { createRoundSimulator } from '@secagg/fixtures/uneven-rounds';
 import { PairHistories } from './history';
 

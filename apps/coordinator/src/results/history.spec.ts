@@ -1,14 +1,12 @@
 /** Builds histories from simulated rounds of the recommended fleet, with its noise and its minimum per pair. */
-import {
-  buildPairHistory,
-  type HistorySource,
-  type PairHistory,
-  pairHistorySchema,
-  type PublishedSignal,
-  serveSignal,
-} from '@secagg/coordinator-api';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { type HistorySource } from '@secagg/coordinator-api/history/pair-rounds';
+import { type PairHistory, pairHistorySchema } from '@secagg/coordinator-api/history/schema';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { createRoundSimulator, type Traffic } from '@secagg/fixtures/uneven-rounds';
-import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 
 const USUAL: Traffic = { requests: 600, success: 0.95, quality: 0.8, latency: 2, cost: 4e-6, scored: 0.13, priced: 1 };
 const MONTH = 120;

@@ -1,7 +1,11 @@
 /** Builds and caches the histories of model–task pairs (docs/design/adr/0289). */
-import { buildPairHistory, type HistorySource, type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
-import { RETAINED_ROUNDS } from '@secagg/regressions';
-import { type MemberChange, type PoolableRound } from '@secagg/schema/internal';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { type HistorySource } from '@secagg/coordinator-api/history/pair-rounds';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { type MemberChange } from '@secagg/schema/internal/regression-report';
 import { LRUCache } from 'lru-cache';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';

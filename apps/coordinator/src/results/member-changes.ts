@@ -1,9 +1,9 @@
 /** Finds the changes of a cluster's members in the participants that its published results list. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { roundKey } from '@secagg/protocol/internal';
-import { MemberTracker } from '@secagg/regressions';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { MemberTracker } from '@secagg/regressions/member-changes';
 import { SecaggError } from '@secagg/schema';
-import { type MemberChange } from '@secagg/schema/internal';
+import { type MemberChange } from '@secagg/schema/internal/regression-report';
 import * as z from 'zod';
 import { type RoundStore } from '../store/round-store';
 

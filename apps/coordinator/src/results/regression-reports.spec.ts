@@ -1,17 +1,22 @@
-import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { auditTranscript } from '@secagg/protocol';
-import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '@secagg/protocol/internal';
-import { RegressionFollower, summariseWithinLimit } from '@secagg/regressions';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { RegressionFollower, summariseWithinLimit } from '@secagg/regressions/follower';
 import { transcriptMessage } from '@secagg/schema';
-import { accumulate, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { findUsualInterval, RegressionReports } from './regression-reports';
 import { encodeSummary } from './round-summaries';
 
-jest.mock('@secagg/regressions', () => {
-  const actual = jest.requireActual<{ summariseWithinLimit: () => unknown }>('@secagg/regressions');
+jest.mock('@secagg/regressions/follower', () => {
+  const actual = jest.requireActual<{ summariseWithinLimit: () => unknown }>('@secagg/regressions/follower');
   return { ...actual, summariseWithinLimit: jest.fn(actual.summariseWithinLimit) };
 });
 

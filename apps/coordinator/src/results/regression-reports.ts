@@ -1,10 +1,14 @@
 /** Caches each cluster's regression report, and recomputes it only if the stored rounds have changed. */
-import { type FleetRegressions, type PublishedSignal } from '@secagg/coordinator-api';
-import { failureFields, type Part } from '@secagg/host';
-import { roundKey } from '@secagg/protocol/internal';
-import { addMemberChanges, RegressionFollower, type RoundSummary } from '@secagg/regressions';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { type FleetRegressions } from '@secagg/coordinator-api/regressions';
+import { failureFields } from '@secagg/host/logs';
+import { type Part } from '@secagg/host/parts';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { RegressionFollower } from '@secagg/regressions/follower';
+import { addMemberChanges } from '@secagg/regressions/member-changes';
+import { type RoundSummary } from '@secagg/regressions/summary';
 import { SecaggError } from '@secagg/schema';
-import { type StoredRound } from '@secagg/schema/internal';
+import { type StoredRound } from '@secagg/schema/internal/layout/pool-rounds';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../state/runtime-state';
 import { isUnavailable } from '../store/store-failures';

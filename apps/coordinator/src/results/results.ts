@@ -1,14 +1,16 @@
 /** Builds the operator's view of a cluster: its list of rounds, and the result being served. */
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
 import {
   countPublished,
-  type ListedRound,
   type PublishedSignal,
   signalSummary,
   withheldKeys,
-} from '@secagg/coordinator-api';
+} from '@secagg/coordinator-api/published-signal';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import { type CoordinatorState, roundKey, type RoundState } from '@secagg/protocol/internal';
-import { decisionMessage, isFinalPhase, voteBodyMessage } from '@secagg/schema/internal';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { decisionMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { LRUCache } from 'lru-cache';
 import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';

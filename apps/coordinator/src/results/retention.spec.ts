@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { type Part } from '@secagg/host';
-import { type CoordinatorState, emptyCoordinator, getAttestationTimes, LocalFleet } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { type Part } from '@secagg/host/parts';
+import { type CoordinatorState, emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
+import { getAttestationTimes } from '@secagg/protocol/internal/core/round/attestation-time';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { createRetentionTask, RetentionClock } from './retention';

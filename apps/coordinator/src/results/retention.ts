@@ -2,16 +2,17 @@
  * Applies retention. A finished round is first removed from memory and the journal, then its transcript is deleted, and
  * finally its record.
  */
-import { type Part } from '@secagg/host';
+import { type Part } from '@secagg/host/parts';
+import { releaseEpochs } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import {
-  type CoordinatorState,
   countDecided,
   getAttestationTimes,
   MIN_ATTESTATION_MS,
-  releaseEpochs,
-  type RoundState,
-} from '@secagg/protocol/internal';
-import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal/core/round/attestation-time';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Config } from '../config';
 import { type RuntimeState } from '../state/runtime-state';
 import { TRUST_MS } from '../retention-limits';

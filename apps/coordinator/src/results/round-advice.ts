@@ -1,6 +1,6 @@
 /** Explains a round that produced no usable result. */
-import { type Condition } from '@secagg/conditions';
-import { type ListedRound } from '@secagg/coordinator-api';
+import { type Condition } from '@secagg/conditions/condition';
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
 import { type AbortReason } from '@secagg/schema';
 import { type KnownAbsences } from '../store/attendance-store';
 import { summarise } from '../conditions/render';

@@ -1,6 +1,8 @@
 /** Describes one round, from memory while it is in the journal, and afterwards from its record. */
-import { type ListedRound, type RoundDetails } from '@secagg/coordinator-api';
-import { roundKey, type RoundState } from '@secagg/protocol/internal';
+import { type ListedRound } from '@secagg/coordinator-api/coordinator/replies';
+import { type RoundDetails } from '@secagg/coordinator-api/coordinator/round-details';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type ClusterHash, type RoundNumber, SecaggError } from '@secagg/schema';
 import { explainAbsences, findAbsences, type PollRecords } from '../fleet/round-attendance';
 import { type KnownAbsences } from '../store/attendance-store';

@@ -1,6 +1,7 @@
 /** Determines who took part in a round that is still in memory. Retention stores the result when it removes the round. */
-import { type RoundParticipation } from '@secagg/coordinator-api';
-import { type CoordinatorState, listRouters, type RoundState } from '@secagg/protocol/internal';
+import { type RoundParticipation } from '@secagg/coordinator-api/coordinator/round-details';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { listRouters } from '@secagg/protocol/internal/core/round/periods';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { listUnresponsiveMembers } from './round-progress';
 

@@ -2,10 +2,10 @@
  * Describes a round's progress for the operator. A round has five steps: the routers contribute, and then the committee
  * members report, vote, answer with their pieces, and audit the result. Each step lists the parties that it waits for.
  */
-import { type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
-import { type RoundState } from '@secagg/protocol/internal';
+import { type RoundProgress, type RoundStep } from '@secagg/coordinator-api/coordinator/replies';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type MemberIndex, type PartyId } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { formatTime } from '../conditions/format';
 import { waitOfPhase } from '../state/live-rounds';
 

@@ -1,16 +1,14 @@
 /** Creates the summary that is stored with each published round, because a signal lacks the withheld sums. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type AuditedRound, type PublishedResult } from '@secagg/protocol';
-import {
-  auditInSteps,
-  authorityKeysOf,
-  type OpenedRound,
-  publishedResult,
-  roundEvidence,
-} from '@secagg/protocol/internal';
-import { type RoundSummary, summariseWithinLimit } from '@secagg/regressions';
+import { auditInSteps } from '@secagg/protocol/internal/auditor/audit-round';
+import { authorityKeysOf } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
+import { summariseWithinLimit } from '@secagg/regressions/follower';
+import { type RoundSummary } from '@secagg/regressions/summary';
 import { transcriptMessage } from '@secagg/schema';
-import { type PoolableRound, type StoredRound } from '@secagg/schema/internal';
+import { type PoolableRound, type StoredRound } from '@secagg/schema/internal/layout/pool-rounds';
 import { type RuntimeState } from '../state/runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
 

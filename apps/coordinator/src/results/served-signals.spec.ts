@@ -1,4 +1,4 @@
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RuntimeState } from '../state/runtime-state';
 import { ServedSignals } from './results';
 

@@ -1,5 +1,6 @@
 import { createSignedRoundLayout, sumRows } from '@secagg/fixtures/noisy-round';
-import { createSignedLayout, decodeSums } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { buildTrends } from './trends';
 

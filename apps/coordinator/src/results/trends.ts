@@ -2,14 +2,13 @@
  * Lists one measure of every model–task pair across a cluster's latest results, for the dashboard's charts. Each pair
  * has a series with one element per round, oldest first. The element is null if the round has no value for that pair.
  */
-import { type PublishedSignal, serveSignal, type Trends } from '@secagg/coordinator-api';
-import {
-  hasSums,
-  isPlaceholder,
-  listCarriedRounds,
-  readDisplayedValue,
-  type StoredRound,
-} from '@secagg/schema/internal';
+import { type Trends } from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
+import { isPlaceholder } from '@secagg/schema/internal/layout/decode';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { hasSums, type StoredRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { listCarriedRounds } from '@secagg/schema/internal/layout/spans';
 import { type RoundStore } from '../store/round-store';
 
 /** One pair's measure in one round. */

@@ -1,4 +1,4 @@
-import { encodeCanonical } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { claimedRouter } from '../state/contributions';
 
 const body = (router: unknown): Buffer =>

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type FleetPolicy } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { HARD_CAP_BYTES, largestContribution } from '../state/contributions';
 
 const now = Date.UTC(2026, 0, 1);

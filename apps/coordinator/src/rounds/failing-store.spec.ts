@@ -1,10 +1,10 @@
 /** Checks that one-off work for a round is retried, without a restart, after a transient store failure. */
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { Changes } from '@secagg/http';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { Changes } from '@secagg/http/changes';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type Bytes, type PartyId } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { RouterActivity } from '../fleet/router-activity';

@@ -1,6 +1,6 @@
-import { type RoundState } from '@secagg/protocol/internal';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type MemberIndex, type MemberViews, type PartyId } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { ViewSource } from './proofs';
 
 const router = 'router-0' as PartyId;

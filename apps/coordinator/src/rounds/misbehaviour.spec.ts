@@ -1,7 +1,10 @@
 import { createTasks } from '@secagg/fixtures/tasks';
-import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { SecaggError } from '@secagg/schema';
-import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';

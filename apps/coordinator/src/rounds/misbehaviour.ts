@@ -2,19 +2,20 @@
  * Stores evidence of misbehaviour, whether it comes from a rejected message, from the committee's answers in a round,
  * or from another party.
  */
-import { failureFields } from '@secagg/host';
-import { asSecaggError } from '@secagg/http';
+import { failureFields } from '@secagg/host/logs';
+import { asSecaggError } from '@secagg/http/problem';
 import {
-  authorityKeysOf,
-  disputedRouters,
-  evidenceOfDisputes,
-  evidenceOfLiars,
   type Misbehaviour,
-  misbehaviourKey,
   ProvenMisbehaviour,
-  recordMisbehaviour,
   verifyEvidence,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { disputedRouters, evidenceOfDisputes } from '@secagg/protocol/internal/core/coordinator/disputes';
+import {
+  evidenceOfLiars,
+  misbehaviourKey,
+  recordMisbehaviour,
+} from '@secagg/protocol/internal/core/coordinator/standing';
+import { authorityKeysOf } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Bytes, type EvidenceKind } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../state/runtime-state';

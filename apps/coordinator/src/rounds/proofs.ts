@@ -3,20 +3,21 @@
  * contributions, then every node fetches its proofs. Each item is read once, and each round's Merkle
  * trees are built once. Caching is safe because a decision and its list never change.
  */
+import { decisionProofOf, proofOfRound } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
 import {
-  acceptedParts,
   type DecidedList,
   decidedList,
-  decisionProofOf,
-  encodeMemberViews,
   inclusionProof,
   listOfTranscript,
-  proofOfRound,
-  roundKey,
-  type RoundState,
+} from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import {
+  encodeMemberViews,
   showContribution,
   type ShownContribution,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/coordinator/member-views';
+import { acceptedParts } from '@secagg/protocol/internal/core/coordinator/round-helpers';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import {
   type Bytes,
   type ClusterHash,
@@ -29,13 +30,10 @@ import {
   type Signed,
   transcriptMessage,
 } from '@secagg/schema';
-import {
-  decisionProofMessage,
-  decodeCanonical,
-  encodeCanonical,
-  isFinalPhase,
-  voteBodyMessage,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { type RuntimeState } from '../state/runtime-state';
 import { recordedStatus } from '../state/live-rounds';
 import { type RoundStore } from '../store/round-store';

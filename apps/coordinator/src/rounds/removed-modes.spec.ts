@@ -1,5 +1,8 @@
-import { LocalFleet, roundOf, type RoundState, runCommittee } from '@secagg/protocol/internal';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { roundOf, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { random } from '@secagg/test-support/random';
 import { signPairs } from '../../test/support/signed-pairs';
 import { abortRemovedMode } from './removed-modes';

@@ -1,5 +1,5 @@
 /** Ends a round that an earlier release has announced in a mode that no longer runs. */
-import { type CoordinatorEvent, type RoundState } from '@secagg/protocol/internal';
+import { type CoordinatorEvent, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 
 /**
  * Returns the events that abort such a round, so that its routers get their refunds. A round whose set has been

@@ -10,20 +10,14 @@
  *
  * round-finisher.ts stores the outcome afterwards.
  */
-import { type CiphertextSum } from '@secagg/crypto/internal';
-import { type Part } from '@secagg/host';
-import {
-  answerTurn,
-  type CoordinatorEvent,
-  isOpenable,
-  leftOut,
-  publishRound,
-  type RoundState,
-  type StoredContributions,
-  tickRound,
-} from '@secagg/protocol/internal';
+import { type CiphertextSum } from '@secagg/crypto/internal/suites/vector-cipher';
+import { type Part } from '@secagg/host/parts';
+import { tickRound } from '@secagg/protocol/internal/core/coordinator/decide-round';
+import { answerTurn, isOpenable, leftOut, publishRound } from '@secagg/protocol/internal/core/coordinator/open-sums';
+import { type StoredContributions } from '@secagg/protocol/internal/core/coordinator/round-helpers';
+import { type CoordinatorEvent, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type Bytes, type PartyId } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { getRoundKey } from '../store/journal-entries';
 import { type RuntimeState } from '../state/runtime-state';
 import { type RoundStore } from '../store/round-store';

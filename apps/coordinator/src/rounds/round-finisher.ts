@@ -7,20 +7,19 @@
  * crash between the two transactions, and an undecided round that a late vote decides.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { countPublished } from '@secagg/coordinator-api';
-import { WordSum } from '@secagg/crypto/internal';
+import { countPublished } from '@secagg/coordinator-api/published-signal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { type PublishedResult } from '@secagg/protocol';
-import {
-  type CoordinatorState,
-  headerHash,
-  type OpenedRound,
-  publishedResult,
-  roundCost,
-  type RoundState,
-  type VerifiedDecision,
-} from '@secagg/protocol/internal';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { headerHash, type VerifiedDecision } from '@secagg/protocol/internal/core/round/decision';
+import { roundCost } from '@secagg/protocol/internal/core/round/privacy';
 import { SecaggError } from '@secagg/schema';
-import { addBounds, decisionMessage, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { omitWatchKeys } from '@secagg/schema/internal/layout/omit-watch-keys';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
+import { decisionMessage } from '@secagg/schema/internal/messages/round';
 import { addAbsences, addRound, explainAbsences, type PollRecords } from '../fleet/round-attendance';
 import { encodeSummary } from '../results/round-summaries';
 import { type RuntimeState } from '../state/runtime-state';

@@ -1,7 +1,7 @@
 /** Emits an OpenTelemetry span at the end of each phase of a round, and another at the end of the whole round. */
-import { type Traces } from '@secagg/host';
-import { type RoundState } from '@secagg/protocol/internal';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { type Traces } from '@secagg/host/traces';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { getRoundKey } from '../store/journal-entries';
 import { type RuntimeState } from '../state/runtime-state';
 

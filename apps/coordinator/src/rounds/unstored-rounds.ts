@@ -5,9 +5,10 @@
  * A round counts as unstored until this process has read its record from the database. A restarted coordinator and
  * every replica therefore pause too, although they have not seen the write fail.
  */
-import { type CoordinatorState, isOpenable, type RoundState } from '@secagg/protocol/internal';
+import { isOpenable } from '@secagg/protocol/internal/core/coordinator/open-sums';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type RoundPhase, SecaggError } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../state/runtime-state';
 

@@ -1,14 +1,10 @@
 /** Assembles all HTTP operations. The first match wins, so literal path segments must come before parameters. */
-import { getInstalledCommand } from '@secagg/host';
-import {
-  getHealth,
-  getMetrics,
-  getOpenApi,
-  getStoreReadiness,
-  type Operation,
-  pageOperations,
-  sessionOperations,
-} from '@secagg/http';
+import { getInstalledCommand } from '@secagg/host/installed-command';
+import { sessionOperations } from '@secagg/http/logins';
+import { getOpenApi } from '@secagg/http/openapi';
+import { type Operation } from '@secagg/http/operation';
+import { pageOperations } from '@secagg/http/page/page-operations';
+import { getHealth, getMetrics, getStoreReadiness } from '@secagg/http/probes';
 import { type EvidenceRecorder } from '../rounds/misbehaviour';
 import { type RuntimeState } from '../state/runtime-state';
 import { type CommitteeRouteParts, committeeRoutes } from './committee';

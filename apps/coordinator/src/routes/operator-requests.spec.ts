@@ -1,18 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { generateIdentityKey } from '@secagg/crypto';
+import { emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
 import {
   clusterTerms,
   createAuthority,
-  emptyCoordinator,
   issueCertificate,
   policyTerms,
-  signDocument,
   signPolicy,
   signRoster,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/authority';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash, type PartyId, SecaggError, type Signed } from '@secagg/schema';
-import { type OperatorRequest, operatorRequestMessage, type Role } from '@secagg/schema/internal';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
+import { type OperatorRequest, operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { verifyOperatorRequest } from './operator-requests';
 

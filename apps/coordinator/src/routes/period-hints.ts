@@ -1,13 +1,14 @@
 /** The hints about its period that a node sends with a poll for a round (docs/design/protocol.md, "Periods"). */
-import { type Call, integerText } from '@secagg/http';
+import { type Call } from '@secagg/http/operation';
+import { integerText } from '@secagg/http/parameters';
 import { SecaggError } from '@secagg/schema';
 import {
   CARRIED_HEADER,
   parseRoundList,
-  PERIOD_WAIT_HEADER,
   ROUND_LIST,
   type RoundRange,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round-list';
+import { PERIOD_WAIT_HEADER } from '@secagg/schema/internal/messages/work';
 import * as z from 'zod';
 
 /** Ensures that a due time can be formatted as a date. */

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity } from '../fleet/router-activity';
 import { checkAdvancingMarks } from './advancing-marks';

@@ -2,8 +2,9 @@
  * Finds the nodes that prevent every round, because they retain their data for less than a period. Their marks advance
  * with the clock, so the next round never becomes due. The result is only reported, and never changes the schedule.
  */
-import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type ClusterPlan } from '../cluster-config';
 import { nodesRetainTooLittle } from '../conditions/router-conditions';
 import { type RouterActivity } from '../fleet/router-activity';

@@ -1,14 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } from '@secagg/protocol/internal';
+import { clusterLedger } from '@secagg/protocol/internal/core/coordinator/ledger';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  accumulate,
-  createSignedLayout,
-  decodeCanonical,
-  defaultFields,
-  encodeCanonical,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
 

@@ -1,7 +1,7 @@
 /** Starts a round at an operator's request. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type OpenRound } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type ClusterPlan } from '../cluster-config';
 import { liveRound, toOpenRound } from '../state/live-rounds';
 import { UnstoredRoundError, type UnstoredRounds } from '../rounds/unstored-rounds';

@@ -12,11 +12,14 @@
  * A round is not skipped merely because few routers are waiting. They may be between polls, and a failed round costs no
  * budget.
  */
-import { availableAt, windowMs } from '@secagg/dp-noise/internal';
+import { windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { availableAt } from '@secagg/dp-noise/internal/ledger/window';
 import { type RoundWait } from '@secagg/metrics';
-import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol/internal';
+import { epochInForce } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
 import { findRetryTime } from '../planning/adaptive-minimum';

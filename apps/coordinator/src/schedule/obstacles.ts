@@ -1,6 +1,6 @@
 /** Detects what prevents or delays a cluster's next round, for the overview. */
-import { type Condition, type ConditionType } from '@secagg/conditions';
-import { type ClusterBudget } from '@secagg/coordinator-api';
+import { type Condition, type ConditionType } from '@secagg/conditions/condition';
+import { type ClusterBudget } from '@secagg/coordinator-api/coordinator/replies';
 import { type PutOffReason } from '@secagg/schema';
 import {
   budgetEnds,

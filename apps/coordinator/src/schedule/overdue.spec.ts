@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type Fruitless, LocalFleet } from '@secagg/protocol/internal';
+import { type Fruitless } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type TriggeredCluster } from '../cluster-config';
 import { checkOverdue } from './overdue';
 

@@ -1,7 +1,8 @@
 /** Detects a late result from the journal, so that every replica agrees and a restart changes nothing. */
-import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { type TriggeredCluster } from '../cluster-config';
 import { resultOverdue } from '../conditions/schedule-conditions';
 import { getActiveDuration } from '../planning/duration';

@@ -6,7 +6,8 @@
  * still return that round's period to the nodes ({@link PeriodWaits.findSettlementEnd}). The waits are stored, so that
  * nodes cannot restart them by changing their marks.
  */
-import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type ClusterPlan } from '../cluster-config';
 import { ACTIVE_WINDOW_MS } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';

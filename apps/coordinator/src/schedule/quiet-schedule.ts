@@ -3,18 +3,19 @@
  * the remedy if that is not enough (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md). It reads only the counts
  * that rounds have published, and whether a round that opened nothing had any requests.
  */
-import { type Condition } from '@secagg/conditions';
-import { DAY_MS } from '@secagg/dp-noise/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
 import {
-  type CoordinatorState,
   isAsLong,
   type PairTraffic,
-  pastRounds,
   type Traffic,
   wouldOpen,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/coordinator/pair-traffic';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type PutOffReason } from '@secagg/schema';
-import { formatDuration, MAX_CARRY_MS } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { pairsClosed, periodCutShort } from '../conditions/schedule-conditions';
 import { findCluster } from '../fleet/routers';

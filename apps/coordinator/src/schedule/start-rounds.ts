@@ -2,16 +2,15 @@
  * Starts rounds on a schedule, or when enough routers are waiting. manual-start.ts handles an operator's request.
  * {@link RoundTriggers.findStart} decides when the next round starts, for both the timer and the status.
  */
-import { asSecaggError } from '@secagg/http';
-import {
-  announceRound,
-  type CoordinatorEvent,
-  type CoordinatorState,
-  pastRounds,
-  type Step,
-} from '@secagg/protocol/internal';
+import { asSecaggError } from '@secagg/http/problem';
+import { announceRound } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { type Step } from '@secagg/protocol/internal/core/role';
 import { type ProblemCode, type SecaggError, type Signed } from '@secagg/schema';
-import { clamp, isFinalPhase, roundConfigMessage } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../state/runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';

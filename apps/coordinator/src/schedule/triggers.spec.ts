@@ -1,9 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { Changes } from '@secagg/http';
-import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol/internal';
+import { Changes } from '@secagg/http/changes';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type SecaggError } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type Trigger } from '../cluster-config';
 import { type RuntimeState } from '../state/runtime-state';

@@ -1,6 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from '@secagg/protocol/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
 import { WaitingRouters } from '../fleet/waiting-routers';

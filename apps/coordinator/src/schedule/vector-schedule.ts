@@ -5,8 +5,10 @@
  * A node without a vector sends zeros, so the coordinator cannot know whether vectors are ready. The interval therefore
  * starts at the previous result. `maxRounds` counts published rounds, because round numbers include aborts.
  */
-import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol/internal';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { pastRounds } from '@secagg/protocol/internal/core/coordinator/past-rounds';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 
 /** The longest time that nodes get to reconnect and fetch the last result after the coordinator has started. */

@@ -1,4 +1,4 @@
-import { type CoordinatorState } from '@secagg/protocol/internal';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type ProblemCode, type RoundPhase } from '@secagg/schema';
 import { type Trigger } from '../cluster-config';
 import { waitsFor } from './next-round';

@@ -1,6 +1,7 @@
 /** Lets the clusters' plans change while the coordinator runs, from its own settings or from another replica. */
 import { statSync } from 'node:fs';
-import { readServiceSettings, type Settings, splitSettings } from '@secagg/host';
+import { type Settings } from '@secagg/host/service-types';
+import { readServiceSettings, splitSettings } from '@secagg/host/start-service';
 import { SecaggError } from '@secagg/schema';
 import { configSchema } from '../config';
 import { type Coordinator } from '../handle';

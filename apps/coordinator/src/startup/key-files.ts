@@ -1,19 +1,16 @@
 /** Reads the keys and signed documents needed at startup. Every error names the setting and the file. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import {
-  ConfigError,
-  Faults,
-  type IdentityFile,
-  readLogins,
-  readOwnKeys,
-  readPublicFile,
-  readPublicKey,
-} from '@secagg/host';
-import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { Faults } from '@secagg/host/faults';
+import { type IdentityFile, readOwnKeys } from '@secagg/host/identity-file';
+import { readLogins, readPublicFile, readPublicKey } from '@secagg/host/public-files';
+import { ConfigError } from '@secagg/host/settings/read-settings';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type Message, SecaggError } from '@secagg/schema';
-import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { type Config, formatSetting } from '../config';
 import { describeConversion, isUnconverted } from '../planning/conversion';
 import { checkPlans } from '../planning/plan-problems';

@@ -1,23 +1,19 @@
 /** Opens the service's key files, journal and store, and loads the initial state. */
 import { join } from 'node:path';
-import {
-  endStoreKeyChange,
-  exitCodes,
-  failureFields,
-  findMachineRoot,
-  createDataDirectory,
-  isDiskFault,
-  readStoredState,
-  type ServiceContext,
-  checkStoredAuthority,
-  toHostFault,
-  wipeStoreKey,
-} from '@secagg/host';
-import { Changes } from '@secagg/http';
+import { findMachineRoot } from '@secagg/host/database-record';
+import { exitCodes, isDiskFault, readStoredState, toHostFault } from '@secagg/host/faults';
+import { endStoreKeyChange, wipeStoreKey } from '@secagg/host/identity-file';
+import { createDataDirectory } from '@secagg/host/key-file';
+import { failureFields } from '@secagg/host/logs';
+import { checkStoredAuthority } from '@secagg/host/public-files';
+import { type ServiceContext } from '@secagg/host/start-service';
+import { Changes } from '@secagg/http/changes';
 import { whenUnlocked } from '@secagg/journal/sqlite';
-import { type FleetView, takeFreshness, type VerifiedFreshness } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { takeFreshness, type VerifiedFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
-import { freshnessMessage, unlessRefused } from '@secagg/schema/internal';
+import { freshnessMessage } from '@secagg/schema/internal/messages/freshness';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { type Config, formatSetting } from '../config';
 import { type RuntimeState, wakeOnEvents } from '../state/runtime-state';

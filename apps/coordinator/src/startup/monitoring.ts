@@ -1,13 +1,9 @@
 /** Creates the readiness checks, and updates the gauges before each scrape. */
-import { FreshnessLog, type Part } from '@secagg/host';
-import {
-  findOnlineKey,
-  freshnessOf,
-  freshnessProblem,
-  measureLifetimes,
-  secondsLeft,
-  waitingEnrolments,
-} from '@secagg/protocol/internal';
+import { FreshnessLog } from '@secagg/host/logs';
+import { type Part } from '@secagg/host/parts';
+import { waitingEnrolments } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { freshnessOf, freshnessProblem, secondsLeft } from '@secagg/protocol/internal/core/fleet/freshness';
+import { findOnlineKey, measureLifetimes } from '@secagg/protocol/internal/core/fleet/lifetimes';
 import { listNodes } from '../fleet/contacts';
 import { listDueCertificates } from '../overview/fleet-actions';
 import { assessHealth } from '../overview/health';

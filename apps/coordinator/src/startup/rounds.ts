@@ -1,5 +1,5 @@
 /** Creates the parts that advance a round after its announcement, and that store and serve its result. */
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { EvidenceRecorder } from '../rounds/misbehaviour';
 import { PairHistories } from '../results/history';
 import { RegressionReports } from '../results/regression-reports';

@@ -1,5 +1,5 @@
 /** Creates the parts that start rounds and epochs when they are due. */
-import { type Part } from '@secagg/host';
+import { type Part } from '@secagg/host/parts';
 import { type Config } from '../config';
 import { AutoEpochs } from '../fleet/epochs';
 import { getActiveDuration } from '../planning/duration';

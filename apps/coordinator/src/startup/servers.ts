@@ -1,6 +1,9 @@
 /** Creates the coordinator's HTTP servers, with their logins and operations. */
-import { createLoginReader, readFleetCommands, RejectedScrapes } from '@secagg/host';
-import { type HttpServers, httpServers, Logins } from '@secagg/http';
+import { readFleetCommands } from '@secagg/host/fleet-commands';
+import { RejectedScrapes } from '@secagg/host/monitor/rejected-scrapes';
+import { createLoginReader } from '@secagg/host/public-files';
+import { Logins } from '@secagg/http/logins';
+import { type HttpServers, httpServers } from '@secagg/http/servers';
 import { type PartyId } from '@secagg/schema';
 import { AuthenticationLog } from '../access/authentication-log';
 import { ReadAccess } from '../access/read-access';

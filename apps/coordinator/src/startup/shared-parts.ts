@@ -1,5 +1,5 @@
 /** Creates the state and the reporting that every subsystem of the coordinator uses. */
-import { type ServiceContext } from '@secagg/host';
+import { type ServiceContext } from '@secagg/host/start-service';
 import { type CoordinatorMetrics, createMetrics } from '@secagg/metrics';
 import { type Config } from '../config';
 import { Contacts } from '../fleet/contacts';

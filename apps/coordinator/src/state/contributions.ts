@@ -4,15 +4,15 @@
  * Contributions are verified on the main thread. A signature takes about 60 µs of the 700 to 900 µs for each one, so
  * worker threads would add at most 8% throughput, and a round could close between a contribution's checks.
  */
+import { type AcceptedElsewhere } from '@secagg/protocol/internal/core/coordinator/receive-contribution';
 import {
-  type AcceptedElsewhere,
   type CheckedContribution,
   type CoordinatorEvent,
   type CoordinatorState,
   type RoundState,
-  type Step,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/coordinator/state';
+import { type Step } from '@secagg/protocol/internal/core/role';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes, type Signed } from '@secagg/schema';
 import { type CoordinatorJournal } from '../journal/journal';
 

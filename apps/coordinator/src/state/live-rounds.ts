@@ -1,5 +1,7 @@
 /** Looks up rounds in memory and reports their status. Rounds that have left memory are read from their records. */
-import { type CoordinatorState, highestRoundNumber, roundKey, type RoundState } from '@secagg/protocol/internal';
+import { highestRoundNumber } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { type CoordinatorState, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import {
   type ClusterHash,
   type OpenRound,
@@ -8,7 +10,7 @@ import {
   type RoundStatus,
   SecaggError,
 } from '@secagg/schema';
-import { decisionMessage } from '@secagg/schema/internal';
+import { decisionMessage } from '@secagg/schema/internal/messages/round';
 import { type CoordinatorJournal } from '../journal/journal';
 import { type RoundStore } from '../store/round-store';
 import { type ContributionStore } from './contributions';

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { Changes, poll } from '@secagg/http';
-import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol/internal';
+import { Changes, poll } from '@secagg/http/changes';
+import { type CoordinatorEvent, emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { pollState, wakeOnEvents } from './runtime-state';
 import { type EventListener } from '../journal/journal';

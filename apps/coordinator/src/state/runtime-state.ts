@@ -1,9 +1,9 @@
 /** The state and services shared by the coordinator's routes and background tasks. */
-import { type BackgroundTasks } from '@secagg/host';
-import { type Changes, poll } from '@secagg/http';
-import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol/internal';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { type Changes, poll } from '@secagg/http/changes';
+import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
 import { type RoundPhase } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type CoordinatorJournal } from '../journal/journal';
 import { type ContributionStore } from './contributions';
 import { type RoundStore } from '../store/round-store';

@@ -1,5 +1,5 @@
 /** Stores which routers each cluster's recent rounds include. Only operators see this, so it is not in the journal. */
-import { type RoundAttendance } from '@secagg/coordinator-api';
+import { type RoundAttendance } from '@secagg/coordinator-api/coordinator/replies';
 import { type Kysely } from 'kysely';
 import { type Tables } from './tables';
 

@@ -1,5 +1,5 @@
 /** Stores the nodes' last contacts. They are only shown to operators, so they are not part of the journal. */
-import { type Decline } from '@secagg/conditions';
+import { type Decline } from '@secagg/conditions/declines';
 import { type Kysely } from 'kysely';
 import { type Tables } from './tables';
 

@@ -1,6 +1,6 @@
 /** Stores the identity by which the daily backups distinguish this database from a replacement. */
 import { randomBytes } from 'node:crypto';
-import { type DatabaseIdentity, IDENTITY_ROW } from '@secagg/host';
+import { type DatabaseIdentity, IDENTITY_ROW } from '@secagg/host/backups/backup-files';
 import { type Kysely } from 'kysely';
 import { type Tables } from './tables';
 

@@ -1,12 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import {
-  type CoordinatorEvent,
-  emptyCoordinator,
-  evolveCoordinator,
-  LocalFleet,
-  runCommittee,
-} from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { evolveCoordinator } from '@secagg/protocol/internal/core/coordinator/role';
+import { type CoordinatorEvent, emptyCoordinator } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { encodeEntry, decodeEntry, getRoundKey } from './journal-entries';
 
 const now = Date.UTC(2026, 0, 1);

@@ -1,7 +1,10 @@
 /** Converts between coordinator events and journal entries. */
-import { type CoordinatorEvent, type CoordinatorState, roundKey } from '@secagg/protocol/internal';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { SecaggError, type Signed } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical, roundConfigMessage, seatMessage } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { SEPARATE_CONTRIBUTIONS, TRANSCRIPTS_IN_PARTS, type JournalEntry } from './journal-log';
 
 /** Returns the key of an event's round, or undefined for fleet and epoch events, which outlive all rounds. */

@@ -4,7 +4,8 @@
  * its own entries.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type CoordinatorEvent, type CoordinatorState, type RestoredFrom } from '@secagg/protocol/internal';
+import { type RestoredFrom } from '@secagg/protocol/internal/core/coordinator/numbering';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { RETAINED_OBSOLETE_ENTRIES } from '../retention-limits';

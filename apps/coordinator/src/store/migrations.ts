@@ -1,8 +1,8 @@
 /** Schema migrations for both databases. Never change a released migration; add a new one instead. */
-import { ConfigError } from '@secagg/host';
-import { type CoordinatorEvent } from '@secagg/protocol/internal';
+import { ConfigError } from '@secagg/host/settings/read-settings';
+import { type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
 import { type Bytes } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type Kysely, sql } from 'kysely';
 import { getEntryKey } from './journal-entries';
 import { failpoint } from '../failpoint';

@@ -1,5 +1,5 @@
 /** Stores who took part in a round, in the round's record. */
-import { type RoundParticipation } from '@secagg/coordinator-api';
+import { type RoundParticipation } from '@secagg/coordinator-api/coordinator/round-details';
 import { type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { type Tables } from './tables';

@@ -1,5 +1,5 @@
 /** Stores what the regression report needs: a summary in each round's record, and one checkpoint for each cluster. */
-import { type RegressionState, RETAINED_ROUNDS } from '@secagg/regressions';
+import { type RegressionState, RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { type Kysely, sql } from 'kysely';
 import { type Tables } from './tables';
 

@@ -3,16 +3,12 @@
  * ciphertext empty. CBOR containers count items rather than bytes, so replacing each empty string with the encoded
  * ciphertext yields the canonical encoding of the whole transcript.
  */
-import { type Download } from '@secagg/http';
-import {
-  acceptedParts,
-  assemblePresence,
-  assembleTranscript,
-  type CoordinatorState,
-  roundOf,
-} from '@secagg/protocol/internal';
+import { type Download } from '@secagg/http/operation';
+import { acceptedParts } from '@secagg/protocol/internal/core/coordinator/round-helpers';
+import { type CoordinatorState, roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { assemblePresence, assembleTranscript } from '@secagg/protocol/internal/core/coordinator/transcripts';
 import { type Bytes, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical, itemsIn } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical, itemsIn } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type StoredContribution } from './journal-log';
 
 /** The approximate number of bytes per query, and the maximum length of a part's framing. */

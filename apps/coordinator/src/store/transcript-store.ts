@@ -7,7 +7,7 @@
  * earlier releases remain single values until they expire, because rewriting them would delay the upgrade.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type Download } from '@secagg/http';
+import { type Download } from '@secagg/http/operation';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { type Tables } from './tables';

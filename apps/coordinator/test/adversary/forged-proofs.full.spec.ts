@@ -2,12 +2,16 @@
  * Runs routers that forge proofs and a member that misreports them against a real coordinator. The coordinator must
  * publish the exact sum of the valid contributions, and evidence against exactly the attackers.
  */
-import { type CoordinatorClient } from '@secagg/coordinator-api';
-import { type Forgery } from '@secagg/crypto/internal';
+import { type CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { auditTranscript } from '@secagg/protocol';
-import { buildContribution, checkRound, signDocument, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type Report, type SecaggError } from '@secagg/schema';
-import { reportMessage, type WorkItem } from '@secagg/schema/internal';
+import { reportMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';

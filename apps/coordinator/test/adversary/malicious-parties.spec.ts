@@ -4,17 +4,15 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CoordinatorClient } from '@secagg/coordinator-api';
-import { domainHash, packedLength } from '@secagg/crypto/internal';
+import { type CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { packedLength } from '@secagg/crypto/internal/pad/words';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  buildContribution,
-  checkRound,
-  type Identity,
-  signDocument,
-  type VerifiedRound,
-  verifyEvidence,
-} from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type AnswerBody,
   type Bytes,
@@ -23,7 +21,8 @@ import {
   type PartyId,
   SecaggError,
 } from '@secagg/schema';
-import { type Answer, answerMessage, contributionMessage, headerMessage, type WorkItem } from '@secagg/schema/internal';
+import { type Answer, answerMessage, contributionMessage, headerMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';

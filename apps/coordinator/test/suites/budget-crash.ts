@@ -2,7 +2,7 @@
  * Checks that the coordinator charges each round exactly once across crashes. killed-on-postgres.full.spec.ts runs these
  * tests for every change, and the scheduled tier repeats them on SQLite.
  */
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { type OpenRound } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { type BudgetFigures, contributeAll, fetchBudget, startRequest } from '../support/budget';

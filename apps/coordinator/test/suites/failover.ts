@@ -1,9 +1,12 @@
 /** Fails over to a real standby that lacks the last commits of a round, while the coordinators keep running. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
-import { deriveEpoch, roundKey, settleAborted } from '@secagg/protocol/internal';
+import { deriveEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { settleAborted } from '@secagg/protocol/internal/core/router/settle';
 import { type Decision, type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
-import { roundConfigMessage, type WorkItem } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from '../support/fleet';

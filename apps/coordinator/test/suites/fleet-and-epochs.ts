@@ -1,7 +1,7 @@
 /** Tests fleet document updates, epoch changes and operator requests. */
 import { createHash } from 'node:crypto';
 import { type Certificate, SecaggError, type Signed } from '@secagg/schema';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet, type Store } from '../support/fleet';

@@ -2,11 +2,14 @@
  * Tests that the coordinator stores and serves evidence of conflicting signed messages, enforces the policy's
  * exclusions, and retains both across a crash.
  */
-import { type CoordinatorClient } from '@secagg/coordinator-api';
+import { type CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import { type Identity, signDocument, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Vote } from '@secagg/schema';
-import { epochMessage, reportMessage, voteBodyMessage, type WorkItem } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { reportMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../support/fleet';

@@ -1,5 +1,5 @@
 import { auditTranscript } from '@secagg/protocol';
-import { closingMessage, memberViewsMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { closingMessage, memberViewsMessage, roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { TestCoordinator } from '../support/test-coordinator';
 import { HttpRouter, operatorRequest } from '../support/parties';

@@ -1,7 +1,7 @@
 /** Tests how rounds end if routers or members are missing. */
-import { settleAborted } from '@secagg/protocol/internal';
+import { settleAborted } from '@secagg/protocol/internal/core/router/settle';
 import { SecaggError, transcriptMessage } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { holdRounds } from '../support/held-rounds';

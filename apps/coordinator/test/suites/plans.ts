@@ -3,10 +3,11 @@
  * policy.
  */
 import { type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { type coordinatorReasons, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { type coordinatorReasons } from '@secagg/schema/internal/readiness';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { toStartupFault } from '@secagg/host';
+import { toStartupFault } from '@secagg/host/faults';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { checkConfig, TestCoordinator } from '../support/test-coordinator';
 import { operatorRequest } from '../support/parties';

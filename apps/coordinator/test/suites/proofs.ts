@@ -1,7 +1,11 @@
 /** Tests the decision and inclusion proofs that a coordinator serves, including after a round has left memory. */
-import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } from '@secagg/protocol/internal';
+import { verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { verifyInclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { deriveEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { deriveRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { SecaggError } from '@secagg/schema';
-import { decisionProofMessage, inclusionProofMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage, inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { holdRounds } from '../support/held-rounds';
 import { TestCoordinator } from '../support/test-coordinator';

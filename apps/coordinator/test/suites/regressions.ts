@@ -1,6 +1,6 @@
 /** Tests the history behind the coordinator's regression report. The rounds have no noise, so they are deterministic. */
-import { type FleetRegressions } from '@secagg/coordinator-api';
-import { RETAINED_ROUNDS } from '@secagg/regressions';
+import { type FleetRegressions } from '@secagg/coordinator-api/regressions';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { executeStatement } from '../support/statements';

@@ -3,9 +3,9 @@
  */
 import { request as httpRequest } from 'node:http';
 import { generateIdentityKey } from '@secagg/crypto';
-import { signDocument } from '@secagg/protocol/internal';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type OpenRound, type RoundConfig, SecaggError, type Signed } from '@secagg/schema';
-import { contributionMessage, headerMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { contributionMessage, headerMessage, roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';

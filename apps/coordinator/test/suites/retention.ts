@@ -1,5 +1,5 @@
-import { unitsToRho } from '@secagg/dp-noise/internal';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { TestCoordinator } from '../support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from '../support/parties';

@@ -1,6 +1,6 @@
 /** Tests the details of a round, while it is in memory and after retention has removed it. The tests run in order. */
-import { type RoundDetails } from '@secagg/coordinator-api';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { type RoundDetails } from '@secagg/coordinator-api/coordinator/round-details';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet, type Store } from '../support/fleet';

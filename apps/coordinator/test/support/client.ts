@@ -1,8 +1,9 @@
 /** A client that acts for a whole test fleet, so that a test needs no credentials and no running nodes. */
-import { type CallOptions, CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
+import { type CallOptions } from '@secagg/coordinator-api/http/transport';
 import { type OpenRound, type Signed } from '@secagg/schema';
-import { READ_HEADER } from '@secagg/schema/internal';
-import { type Identity } from '@secagg/protocol/internal';
+import { READ_HEADER } from '@secagg/schema/internal/messages/read-proof';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { type CoordinatorFleet } from './fleet';
 

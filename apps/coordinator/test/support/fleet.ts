@@ -14,9 +14,11 @@ import {
   type PresetTerms,
 } from '@secagg/fixtures/policy-presets';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
+import { clusterTerms, type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { listSignedKeys } from '@secagg/schema/internal';
+import { listSignedKeys } from '@secagg/schema/internal/layout/signed-pairs';
 import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 
 /** A coordinator's store: a SQLite file, or a new database on this PostgreSQL server. */

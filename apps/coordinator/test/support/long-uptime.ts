@@ -3,21 +3,19 @@
  * renewals. A few routers contribute, and each round is released when the next one finishes.
  */
 import { createTasks } from '@secagg/fixtures/tasks';
-import { Changes } from '@secagg/http';
-import {
-  askToRenew,
-  type CoordinatorEvent,
-  issueCertificate,
-  type LocalFleet,
-  receiveEnrolment,
-  releaseEpochs,
-  roundOf,
-  runCommittee,
-  signRoster,
-  updateFleet,
-} from '@secagg/protocol/internal';
+import { Changes } from '@secagg/http/changes';
+import { receiveEnrolment } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { releaseEpochs } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { type CoordinatorEvent, roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { issueCertificate, signRoster } from '@secagg/protocol/internal/core/fleet/authority';
+import { askToRenew } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type Signed } from '@secagg/schema';
-import { contributionMessage, defaultFields, enrolmentRequestMessage } from '@secagg/schema/internal';
+import { enrolmentRequestMessage } from '@secagg/schema/internal/messages/fleet';
+import { contributionMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { pino } from 'pino';
 import { type StorageBackend } from '../../src/storage-backend';
 import { type Config } from '../../src/config';

@@ -1,6 +1,7 @@
 /** A coordinator journal without storage, for testing code that acts on the state. */
 import { Journal } from '@secagg/journal';
-import { coordinatorRole, type CoordinatorState } from '@secagg/protocol/internal';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { type CoordinatorState } from '@secagg/protocol/internal/core/coordinator/state';
 import { CoordinatorJournal } from '../../src/journal/journal';
 import { EMPTY_POSITION } from '../../src/store/checkpoint';
 import { type JournalEntry, type JournalLog, type JournalTransaction } from '../../src/store/journal-log';

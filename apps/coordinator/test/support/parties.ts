@@ -1,48 +1,30 @@
 /** Test routers and members that talk to a coordinator over HTTP and hold their state in memory. */
-import { CoordinatorClient } from '@secagg/coordinator-api';
+import { CoordinatorClient } from '@secagg/coordinator-api/coordinator/coordinator-client';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
+import { auditPresence } from '@secagg/protocol/internal/auditor/audit-round';
+import { deriveEpoch, epochHash } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { answer, attestOutcome } from '@secagg/protocol/internal/core/member/answer';
+import { checkClosing, type OpenedViews, openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { signEpoch, takeSeat } from '@secagg/protocol/internal/core/member/epochs';
+import { evolveMember } from '@secagg/protocol/internal/core/member/role';
+import { emptyMember, type MemberEvent, type MemberState } from '@secagg/protocol/internal/core/member/state';
+import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '@secagg/protocol/internal/core/member/vote';
+import { type Step } from '@secagg/protocol/internal/core/role';
+import { countOpened, limitAudit, type VerifiedPresence } from '@secagg/protocol/internal/core/round/openings';
+import { roundKey, type VerifiedRound, verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { contribute, receiveReceipt } from '@secagg/protocol/internal/core/router/contribute';
+import { evolveRouter } from '@secagg/protocol/internal/core/router/role';
+import { settlePublished } from '@secagg/protocol/internal/core/router/settle';
 import {
-  answer,
-  askedToAbort,
-  attestOutcome,
-  auditPresence,
-  checkClosing,
-  checkRound,
-  contribute,
-  countOpened,
-  decidedSet,
-  deriveEpoch,
-  emptyMember,
   emptyRouter,
-  epochHash,
-  evolveMember,
-  evolveRouter,
-  type FleetView,
-  type Identity,
-  limitAudit,
-  type MemberEvent,
-  type MemberState,
-  type OpenedViews,
-  openViews,
-  receiveReceipt,
-  report,
-  roundKey,
   type RouterContext,
   type RouterEvent,
   type RouterState,
-  sameBytes,
-  settlePublished,
-  signDocument,
-  signEpoch,
-  type Step,
-  takeSeat,
-  type VerifiedPresence,
-  type VerifiedRound,
-  verifyAnnouncement,
-  voteAbort,
-  voteReady,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/router/state';
+import { type Identity, sameBytes, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type Bytes,
   type ClusterHash,
@@ -53,15 +35,12 @@ import {
   type Signed,
   type Transcript,
 } from '@secagg/schema';
-import {
-  accumulate,
-  epochCertificateMessage,
-  epochMessage,
-  limitPresence,
-  operatorRequestMessage,
-  roundConfigMessage,
-  type WorkItem,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { epochCertificateMessage, epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { random } from '@secagg/test-support/random';
 import { type CoordinatorFleet } from './fleet';
 

@@ -1,5 +1,6 @@
-import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { random } from '@secagg/test-support/random';
 import { type FinishedRound } from '../../src/store/round-store';
 import { encodeOutline } from '../../src/store/transcript-parts';

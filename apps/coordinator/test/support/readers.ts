@@ -1,9 +1,11 @@
 /** Creates callers with various credentials for a coordinator. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { systemRandom } from '@secagg/host';
-import { askToEnrol, type Identity, invite, type ReaderKeys, signRead } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { askToEnrol, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type ReaderKeys, signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest } from '@secagg/schema';
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { request } from 'undici';
 import { type CoordinatorFleet } from './fleet';
 

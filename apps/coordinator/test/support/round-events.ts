@@ -1,5 +1,7 @@
-import { type CoordinatorEvent, type LocalFleet, runCommittee } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 
 /** Runs a round until it is published, and returns all events. */
 export function recordRound(fleet: LocalFleet, now: number): { key: string; events: CoordinatorEvent[] } {

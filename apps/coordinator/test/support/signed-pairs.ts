@@ -1,6 +1,6 @@
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 /** Returns the options that let a `LocalFleet` sign the pair `m:general`, without proofs or periods. */
 export function signPairs(cluster: Partial<ClusterPolicy> = {}) {

@@ -3,20 +3,17 @@
  * the journal are real. To save CPU time, most rounds skip the encryption and the committee.
  */
 import { createTasks } from '@secagg/fixtures/tasks';
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { sumRows } from '@secagg/fixtures/noisy-round';
-import {
-  buildContribution,
-  type CoordinatorEvent,
-  applyMinimums,
-  LocalFleet,
-  roundKey,
-  roundOf,
-  type RoundState,
-  runCommittee,
-} from '@secagg/protocol/internal';
+import { type CoordinatorEvent, roundOf, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { applyMinimums } from '@secagg/protocol/internal/core/round/openings';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { isClosed, limitPresence, listCarriedRounds, readRoundSpans } from '@secagg/schema/internal';
+import { isClosed, limitPresence } from '@secagg/schema/internal/layout/presence';
+import { listCarriedRounds, readRoundSpans } from '@secagg/schema/internal/layout/spans';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
 import { listDue } from '../../src/conditions/render';

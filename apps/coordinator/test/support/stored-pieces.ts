@@ -1,5 +1,6 @@
 import { type Bytes } from '@secagg/schema';
-import { answerBodyMessage, decodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { answerBodyMessage } from '@secagg/schema/internal/messages/round';
 import { openSqlite } from '../../src/store/sqlite';
 
 /** Returns every keystream sum that a member has sent, because the journal stores each of them. */

@@ -13,7 +13,7 @@ import {
   spawnLogged,
   type SpawnOptions,
 } from '@secagg/fixtures/logged-process';
-import { type HostOptions } from '@secagg/host';
+import { type HostOptions } from '@secagg/host/start-service';
 import { until } from '@secagg/test-support/wait';
 import { type Ending } from '@secagg/fixtures/processes';
 import { buildFaultyService, findShippedProgram } from '@secagg/fixtures/programs';

@@ -1,15 +1,14 @@
 /** Serves the rounds of a `LocalFleet` to a parent, through direct calls or over HTTP. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
-import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type ClusterPolicy, createClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
-import {
-  attestedOutcomeMessage,
-  decisionProofMessage,
-  defaultFields,
-  findPresence,
-  roundStatusMessage,
-} from '@secagg/schema/internal';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { attestedOutcomeMessage, decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type CohortDependencies } from '../../src/cohort';
 import { type CohortConfig } from '../../src/config';
 

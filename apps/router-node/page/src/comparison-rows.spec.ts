@@ -1,4 +1,5 @@
-import { type ModelProfile, type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
+import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal/own-values';
 import { listComparisonRows, listUncomparedTasks } from './comparison-rows';
 
 const createProfile = (success: number, latency: number): ModelProfile => ({

@@ -16,7 +16,7 @@ import {
   type OwnComparison,
   type OwnDifference,
   type OwnTaskComparison,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/own-values';
 
 export interface ComparisonRow {
   readonly column: ColumnName;

@@ -1,7 +1,7 @@
 /** The sentences that describe a node's state and its part in recent rounds. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { findCaveat, listBlockingProblems } from '@secagg/conditions';
-import { formatDuration } from '@secagg/schema/internal';
+import { findCaveat, listBlockingProblems } from '@secagg/conditions/verdict';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 
 type Participations = readonly Pick<RouterNodeStatus['participations'][number], 'round' | 'state'>[];
 

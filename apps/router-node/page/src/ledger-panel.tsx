@@ -1,6 +1,6 @@
 /** Shows the router's spent and remaining privacy budget. */
 import { type BudgetHistoryPage, type RouterNodeStatus } from '@secagg/client';
-import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatNumber, formatRelativeTime } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';

@@ -1,7 +1,7 @@
 /** Answers "is it the model, or is it me?" for the selected model on a node's page. */
 import { usePolled } from '@secagg/dashboard/api/request';
 import { explainLimits } from '@secagg/dashboard/models/rows';
-import { type OwnComparison } from '@secagg/schema/internal';
+import { type OwnComparison } from '@secagg/schema/internal/own-values';
 import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
 import { renderCell } from '@secagg/dashboard/models/value-column.tsx';

@@ -1,6 +1,6 @@
 /** Shows the current period's requests as one bar, next to the remaining privacy budget. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { listAccountLines, THIS_PERIOD } from '@secagg/conditions';
+import { listAccountLines, THIS_PERIOD } from '@secagg/conditions/layout';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
 import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget.tsx';
 import { type JSX } from 'preact';

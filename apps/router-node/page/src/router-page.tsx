@@ -6,8 +6,8 @@ import {
   type UsagePeriod,
   type UsageReport,
 } from '@secagg/client';
-import { type Recommendations } from '@secagg/comparison';
-import { arrangeProblems, isRouting } from '@secagg/conditions';
+import { type Recommendations } from '@secagg/comparison/report-schema';
+import { arrangeProblems, isRouting } from '@secagg/conditions/layout';
 import { type Problem, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { type FleetRow } from '@secagg/dashboard/models/fleet-rows';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel.tsx';
@@ -17,7 +17,8 @@ import { Details } from '@secagg/dashboard/parts/panel.tsx';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code.tsx';
 import { type DueItem } from '@secagg/dashboard/parts/problems.tsx';
 import { Verdict } from '@secagg/dashboard/parts/verdict.tsx';
-import { listPublishedKeys, type RegressionReport } from '@secagg/schema/internal';
+import { listPublishedKeys } from '@secagg/schema/internal/layout/displayed-values';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { useEffect, useState } from 'preact/hooks';
 import { ConnectionPanel } from './connection-panel';
 import { AdvicePanel } from './features/advice-panel';

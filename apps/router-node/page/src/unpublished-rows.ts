@@ -1,7 +1,7 @@
 /** Selects the gateway's own rows that the fleet's table does not replace. */
 import { type Cell, listColumns, toOwnRow } from '@secagg/dashboard/models/rows';
 import { getRowKey, type TaskRow } from '@secagg/dashboard/models/task-groups';
-import { type OwnValues } from '@secagg/schema/internal';
+import { type OwnValues } from '@secagg/schema/internal/own-values';
 
 const hasValue = (cell: Cell | undefined): boolean => cell?.sortValue !== undefined;
 

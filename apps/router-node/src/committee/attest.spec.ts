@@ -1,8 +1,10 @@
 /** Tests a member that is repeatedly asked to attest a round. */
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, roundOf } from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type MemberIndex, type Signed, type Transcript } from '@secagg/schema';
-import { defaultFields, type WorkItem } from '@secagg/schema/internal';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { Downloads } from './downloads';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';

@@ -1,6 +1,6 @@
-import { type VerifiedRound } from '@secagg/protocol/internal';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { SecaggError, type Transcript } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 const MAX_CACHED_AUDITS = 100;
 /** The delay before fetching a transcript that has failed verification twice. It doubles with each further failure. */

@@ -2,7 +2,7 @@
  * Tracks a member's large downloads, so that it can limit their memory and cancel those that it no longer needs. On a
  * slow link, a transcript takes many minutes to download.
  */
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RoundConfig } from '@secagg/schema';
 import { withEitherSignal } from './either-signal';
 

@@ -1,9 +1,11 @@
 /** Tests the limits on the work and memory that a coordinator can cause during an open round. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { LocalFleet, roundOf } from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type MemberIndex, type MemberViews } from '@secagg/schema';
-import { defaultFields, memberViewsMessage } from '@secagg/schema/internal';
+import { memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { eventually } from '@secagg/test-support/wait';
 import { EarlyChecks } from './early-checks';
 import { type Member } from './member';

@@ -3,10 +3,12 @@
  * Errors are only logged here, because the check after the close finds and reports them.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { pause } from '@secagg/coordinator-api';
-import { EarlyViews, type VerifiedRound, viewChecker } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { EarlyViews, viewChecker } from '@secagg/protocol/internal/core/member/check-views';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type MemberIndex, type RoundConfig, SecaggError } from '@secagg/schema';
-import { clamp, MINUTE_MS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { preparationMs } from '../rounds/slot';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, type MemberEvent } from '@secagg/protocol/internal';
+import { type MemberEvent } from '@secagg/protocol/internal/core/member/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { EpochManager } from './epochs';
 import { type Member } from './member';
 

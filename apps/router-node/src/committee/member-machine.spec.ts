@@ -1,9 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createStoreKey } from '@secagg/host';
-import { LocalFleet, type MemberEvent, memberRole, takeSeat } from '@secagg/protocol/internal';
-import { decodeCanonical, defaultFields, encodeCanonical, type WorkItem } from '@secagg/schema/internal';
+import { createStoreKey } from '@secagg/host/identity-file';
+import { takeSeat } from '@secagg/protocol/internal/core/member/epochs';
+import { memberRole } from '@secagg/protocol/internal/core/member/role';
+import { type MemberEvent } from '@secagg/protocol/internal/core/member/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { storedSecret } from '../../test/support/stored-secret';
 import { useTestFolder } from '../../test/support/test-directory';
 import { eraseCommitteeStore, openCommitteeStore } from '../store/committee/committee-store';

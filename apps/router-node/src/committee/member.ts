@@ -1,5 +1,5 @@
 /** The dependencies of a committee member. See committee.ts for how they are used. */
-import { type MemberState } from '@secagg/protocol/internal';
+import { type MemberState } from '@secagg/protocol/internal/core/member/state';
 import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';
 import { type CommitteeStore } from '../store/committee/committee-store';

@@ -1,15 +1,13 @@
 /** Tests that a member's caches serve only the announcement that it verified, and wipe the seeds that they drop. */
-import {
-  LocalFleet,
-  type MemberEvent,
-  type MemberState,
-  type openViews,
-  roundOf,
-  type Step,
-  type viewChecker,
-} from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { type openViews, type viewChecker } from '@secagg/protocol/internal/core/member/check-views';
+import { type MemberEvent, type MemberState } from '@secagg/protocol/internal/core/member/state';
+import { type Step } from '@secagg/protocol/internal/core/role';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { SecaggError, type Transcript } from '@secagg/schema';
-import { DAY_MS, defaultFields, memberViewsMessage } from '@secagg/schema/internal';
+import { memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { isWiped } from '@secagg/test-support/memory';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
@@ -22,9 +20,9 @@ import { OpenedRounds } from './opened-rounds';
 
 /** The seeds that the member has decrypted. */
 let mockSeeds: Uint8Array[];
-jest.mock('@secagg/protocol/internal', () => {
+jest.mock('@secagg/protocol/internal/core/member/check-views', () => {
   const actual = jest.requireActual<{ openViews: typeof openViews; viewChecker: typeof viewChecker }>(
-    '@secagg/protocol/internal',
+    '@secagg/protocol/internal/core/member/check-views',
   );
   const recording: typeof actual = {
     openViews(...args) {

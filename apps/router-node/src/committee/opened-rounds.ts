@@ -2,29 +2,30 @@
  * Caches the rounds that this member has opened: it has verified the announcement, fetched the views, decrypted the
  * boxes and made its report. Entries exist only in memory. They are wiped when idle and can be rebuilt from the views.
  */
+import { deriveEpoch, epochHash } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { checkFresh } from '@secagg/protocol/internal/core/fleet/freshness';
+import { namedView } from '@secagg/protocol/internal/core/fleet/view-of-round';
 import {
   checkClosing,
-  checkFresh,
-  checkLimits,
-  configHash,
-  deriveEpoch,
-  epochHash,
-  getAttestationTimes,
-  MIN_ATTESTATION_MS,
-  namedView,
   type OpenedViews,
   openViews,
-  ownEpoch,
-  report,
+  wipeSeeds,
+} from '@secagg/protocol/internal/core/member/check-views';
+import { ownEpoch } from '@secagg/protocol/internal/core/member/epochs';
+import { report } from '@secagg/protocol/internal/core/member/vote';
+import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal/core/round/attestation-time';
+import { checkLimits } from '@secagg/protocol/internal/core/round/budget';
+import {
+  configHash,
   roundKey,
   roundToAbort,
-  sameBytes,
   type VerifiedRound,
   verifyAnnouncement,
-  wipeSeeds,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/round/verified-round';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type EpochCertificate, type MemberIndex, type RoundConfig, SecaggError, type Signed } from '@secagg/schema';
-import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { Downloads } from './downloads';
 import { EarlyChecks } from './early-checks';
 import { getEpochSecrets } from './epochs';

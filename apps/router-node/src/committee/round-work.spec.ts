@@ -1,23 +1,15 @@
 /** Tests a member that is asked to vote `ready` and, if it cannot, to abort. */
 import { randomBytes } from 'node:crypto';
-import {
-  LocalFleet,
-  type LocalMember,
-  type MemberEvent,
-  type MemberState,
-  openViews,
-  roundOf,
-  type Step,
-} from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { type MemberEvent, type MemberState } from '@secagg/protocol/internal/core/member/state';
+import { type Step } from '@secagg/protocol/internal/core/role';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { type LocalMember } from '@secagg/protocol/internal/local/local-member';
 import { type MemberIndex, type RoundNumber, SecaggError, type Vote } from '@secagg/schema';
-import {
-  defaultFields,
-  memberViewsMessage,
-  roundConfigMessage,
-  voteBodyMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { memberViewsMessage, roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';
 import { RoundWork } from './round-work';

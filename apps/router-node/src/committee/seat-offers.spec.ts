@@ -1,6 +1,6 @@
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Epoch } from '@secagg/schema';
-import { type WorkItem } from '@secagg/schema/internal';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { type RejectedSeat } from '../conditions/number-conditions';
 import { SeatOffers } from './seat-offers';
 

@@ -1,7 +1,7 @@
 /** Tracks the seat that this member last rejected. Offers are unsigned, so the result is only a hint for the status. */
-import { type MemberState } from '@secagg/protocol/internal';
+import { type MemberState } from '@secagg/protocol/internal/core/member/state';
 import { type Epoch } from '@secagg/schema';
-import { type WorkItem } from '@secagg/schema/internal';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { type RejectedSeat } from '../conditions/number-conditions';
 
 type KnownState = Pick<MemberState, 'view' | 'highestEpoch'>;

@@ -3,7 +3,7 @@
  * because the coordinator decides how long a poll and its work take.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type Part } from '@secagg/host';
+import { type Part } from '@secagg/host/parts';
 import { TASKS } from '../tasks';
 import { type EpochManager } from './epochs';
 import { type Member, memberState } from './member';

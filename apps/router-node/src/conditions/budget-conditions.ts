@@ -1,5 +1,5 @@
 /** Declares the warning that precedes the end of a node's privacy budget. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { named } from '../config';
 
 interface EndingBudget {

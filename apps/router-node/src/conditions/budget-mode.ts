@@ -1,7 +1,7 @@
 /** Warns if the fleet plans its rounds for the budget mode `event`, but this node enforces `window`. */
-import { type RouterPrivacy } from '@secagg/coordinator-api';
-import { type Condition } from '@secagg/conditions';
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
+import { type Condition } from '@secagg/conditions/condition';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '../store/retention-limits';
 import { budgetModeDiffers } from './round-conditions';

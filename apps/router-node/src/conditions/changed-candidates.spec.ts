@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createTermsRecord, locateTermsRecord } from '@secagg/host';
+import { createTermsRecord, locateTermsRecord } from '@secagg/host/accepted-terms';
 import { CLUSTER, createViews } from '../../test/support/policy-views';
 import { useTestFolder } from '../../test/support/test-directory';
 import { checkCandidates, logChangedCandidates } from './changed-candidates';

@@ -1,7 +1,8 @@
 /** Notifies the owner if the committee's candidates differ from those that an earlier policy or `secagg join` stated. */
-import { type Condition } from '@secagg/conditions';
-import { findReliedTerms, type FleetView, listWeakerTerms, type ReliedTerms } from '@secagg/protocol/internal';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { findReliedTerms, listWeakerTerms, type ReliedTerms } from '@secagg/protocol/internal/policy/weaker-terms';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Logger } from 'pino';
 import { type Config } from '../config';
 import { readJoinedTerms } from './joined-terms';

@@ -1,4 +1,4 @@
-import { formatShortList } from '@secagg/schema/internal';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 
 const MAX_NAMES = 3;
 

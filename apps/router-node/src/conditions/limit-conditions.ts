@@ -1,5 +1,5 @@
 /** Declares the limits that affect a node's contributions. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 
 /** Without quotas, the node's limit applies to all pairs together. With quotas, each pair has an equal part of it. */
 type NodeLimit = { readonly limit: number; readonly recommended: number } | { readonly perPair: number };

@@ -1,5 +1,5 @@
 /** Declares the conditions of a node's disk and clock. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 
 /** After this many failures in a row, the node counts as unable to store reports. */
 const FAILURES_UNTIL_BROKEN = 3;

@@ -1,5 +1,5 @@
 /** Advises on a published round that lacks this node, as precisely as the node knows the cause. */
-import { type Remedy } from '@secagg/conditions';
+import { type Remedy } from '@secagg/conditions/condition';
 import { type SecaggError } from '@secagg/schema';
 import { getProxyOwner } from './network-conditions';
 

@@ -1,7 +1,7 @@
 /** Declares the conditions of the names that a gateway reports. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
-import { formatNames } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
 import { formatRequests } from './outcome-phrases';
 
 /** Maps reported models to listed ones. */

@@ -1,5 +1,5 @@
 /** Declares the conditions of a node's ports and of its connection to the coordinator. */
-import { type Actor, defineCondition } from '@secagg/conditions';
+import { type Actor, defineCondition } from '@secagg/conditions/condition';
 import { named } from '../config';
 
 export const noToken = defineCondition<{ address: string }>({

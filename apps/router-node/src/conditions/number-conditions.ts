@@ -1,6 +1,6 @@
 /** Declares the conditions of a node that rejects the coordinator's numbers, or its request for a seat. */
-import { type Condition, defineCondition } from '@secagg/conditions';
-import { RAISE_VERSIONS } from '@secagg/host';
+import { type Condition, defineCondition } from '@secagg/conditions/condition';
+import { RAISE_VERSIONS } from '@secagg/host/contact-conditions';
 import { named } from '../config';
 
 /** A number from the coordinator that is not above the node's highest, or too far above it. */

@@ -1,6 +1,8 @@
 /** The conditions of a node that loses requests because of periods. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration, getRetentionHours, HOUR_MS } from '@secagg/schema/internal';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { getRetentionHours } from '@secagg/schema/internal/layout/round-defaults';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 interface ShortRetention {
   readonly periodMs: number;

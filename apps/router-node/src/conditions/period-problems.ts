@@ -1,7 +1,7 @@
 /** Reports the requests that a node lost because of periods. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { requestsExpired, retentionBelowPeriod } from './period-conditions';
 
 const RECENT_MS = DAY_MS;

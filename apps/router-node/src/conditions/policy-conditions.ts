@@ -1,6 +1,6 @@
 /** The conditions of a policy that reveals more than the node's owner has accepted. */
-import { defineCondition } from '@secagg/conditions';
-import { type WeakerTerm } from '@secagg/protocol/internal';
+import { defineCondition } from '@secagg/conditions/condition';
+import { type WeakerTerm } from '@secagg/protocol/internal/policy/weaker-terms';
 import { named } from '../config';
 
 export interface UnacceptedPolicy {

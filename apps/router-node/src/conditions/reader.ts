@@ -1,6 +1,7 @@
-import { type Condition, formatAction, type Reader, renderCondition } from '@secagg/conditions';
-import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { formatAction, type Reader, renderCondition } from '@secagg/conditions/render';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import { type Logger } from 'pino';
 
 /** The party that reads a node's status and log. It runs both the node and the gateway. */

@@ -1,5 +1,5 @@
 /** Declares why a node is not ready. `@secagg/host` declares the causes in the documents and the connection. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 import { named } from '../config';
 
 export const storeUnwritable = defineCondition({

@@ -1,5 +1,5 @@
 /** Checks that the remedies of a condition with several causes fit the actual cause. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { dominatesMeasure } from '../worker/diagnostics/contribution-conditions';
 import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';
 import { requestsExpired } from './period-conditions';

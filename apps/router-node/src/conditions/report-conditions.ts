@@ -1,8 +1,8 @@
 /** Declares the conditions of the reports that a gateway sends. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { type Distortion, type Rejections } from '@secagg/gateway-formats/daily-rejections';
 import { type Losses } from '@secagg/gateway-formats/recent-losses';
-import { formatNames } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
 
 /** The number of calls that had each name. The names are the sender's text, so they must never be logged. */
 type NameCounts = Readonly<Record<string, number>>;

@@ -1,5 +1,5 @@
 /** Declares the conditions of a node's participation in rounds. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { named } from '../config';
 
 export const LOST_LEDGER_REMEDY =

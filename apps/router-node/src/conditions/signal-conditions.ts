@@ -1,6 +1,6 @@
 /** Declares the conditions of precomputed signals. */
-import { type Condition, type Declaration, defineCondition } from '@secagg/conditions';
-import { formatNames, type SignalWarning } from '@secagg/schema/internal';
+import { type Condition, type Declaration, defineCondition } from '@secagg/conditions/condition';
+import { formatNames, type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
 
 export const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
 

@@ -1,6 +1,7 @@
 /** Detects the limits of the node's store that weaken its guarantees. */
-import { type Condition } from '@secagg/conditions';
-import { findPairQuota, type OwnLimits, type SignedPairs, WATCHED_PAIR_QUOTA } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type OwnLimits } from '@secagg/schema/internal/layout/quotas';
+import { findPairQuota, type SignedPairs, WATCHED_PAIR_QUOTA } from '@secagg/schema/internal/layout/signed-pairs';
 import { type Sampler } from '../store/observations/sample/sampler';
 import { quotaLimited, storeFull } from './limit-conditions';
 

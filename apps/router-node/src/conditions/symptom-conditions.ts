@@ -2,8 +2,8 @@
  * Declares the symptoms, which report that requests do not reach a result, whatever the cause. They describe the node's
  * traffic, so never pass them to `Warnings.raise`, which logs.
  */
-import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatNames } from '@secagg/schema/internal';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
 import { named } from '../config';
 import { countOutcomes, type Loss, type Outcomes } from '../store/observations/claims/outcomes';
 import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';

@@ -1,6 +1,6 @@
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type ClusterHash } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { checkConversion } from './unconverted-cluster';
 
 const cluster = 'ab' as ClusterHash;

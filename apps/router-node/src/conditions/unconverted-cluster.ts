@@ -1,6 +1,6 @@
 /** Detects a cluster of reward signals whose policy signs no pairs. The node joins none of its rounds. */
-import { type Condition, defineCondition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol/internal';
+import { type Condition, defineCondition } from '@secagg/conditions/condition';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Config } from '../config';
 
 export const clusterUnconverted = defineCondition<{ readonly cluster: string }>({

@@ -1,6 +1,6 @@
 /** Collects lasting problems that the node's operator should fix (docs/reference/troubleshooting.md, "Warnings"). */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Logger } from 'pino';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { formatCondition, toWarning } from './reader';

@@ -1,7 +1,7 @@
 /** Tracks whether the coordinator is reachable and what its clock shows, to inform the operator and to time retries. */
 import { SecaggError } from '@secagg/schema';
-import { backoffDelay, waitAfter } from '@secagg/coordinator-api';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { backoffDelay, waitAfter } from '@secagg/coordinator-api/http/backoff';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { ClockMonitor } from './clock-monitor';
 import { RetryWaits } from './retry-waits';
 

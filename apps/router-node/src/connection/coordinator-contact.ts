@@ -1,7 +1,8 @@
 /** Adds readiness and failpoints to the node's calls to the coordinator, and classifies their errors. */
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { failpoint, Polls } from '@secagg/host';
-import { isReadDenied } from '@secagg/schema/internal';
+import { failpoint } from '@secagg/host/failpoint';
+import { Polls } from '@secagg/host/polls';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
 import { type NetworkWarnings } from './network-warnings';
 import { ContactTracker } from './contact-tracker';
 import { DenialBreaker } from './denial-breaker';

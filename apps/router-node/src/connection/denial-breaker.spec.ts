@@ -1,8 +1,8 @@
 /** Runs several polling loops on a simulated clock, against a coordinator that rejects the node. */
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { pollPlan } from '../rounds/plan-poller';
 import { CoordinatorContact } from './coordinator-contact';
 import { DenialBreaker } from './denial-breaker';

@@ -3,7 +3,8 @@
  * they send one request per pause. A rejection is unsigned and may come from an outdated roster, so it is never final.
  */
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied, MINUTE_MS } from '@secagg/schema/internal';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 /** The successive pauses, in multiples of `retryMaxMs`. The last one repeats. */
 const PAUSE_FACTORS: readonly number[] = [1, 4, 18, 72];

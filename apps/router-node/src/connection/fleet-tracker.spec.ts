@@ -1,5 +1,5 @@
 import { type CallOptions, type CoordinatorClient } from '@secagg/client';
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { pino } from 'pino';
 import { CoordinatorContact } from './coordinator-contact';
 import { FleetTracker } from './fleet-tracker';

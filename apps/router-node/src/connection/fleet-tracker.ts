@@ -4,23 +4,20 @@
  * Polls are conditional. A false 304 is no worse than a replay of old documents, which freshness statements detect.
  */
 import { type CallOptions, type CoordinatorClient } from '@secagg/client';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import {
-  type FleetDocuments,
-  type FleetUpdated,
-  type FleetView,
   freshnessOf,
   type FreshnessStatus,
   type FreshnessTaken,
   isSameProof,
   takeFreshness,
-  updateFleet,
   type VerifiedFreshness,
-  verifyFleet,
   verifyFreshness,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/freshness';
+import { type FleetUpdated, updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { isReadDenied } from '@secagg/schema/internal';
+import { isReadDenied } from '@secagg/schema/internal/messages/read-proof';
 import { assertSecaggError, type CoordinatorContact } from './coordinator-contact';
 
 /**

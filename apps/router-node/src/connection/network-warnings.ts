@@ -1,5 +1,5 @@
 /** Reports requests that do not reach the coordinator although others do, so that the node still appears ready. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';

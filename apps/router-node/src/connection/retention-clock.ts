@@ -1,4 +1,4 @@
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type ContactTracker } from './contact-tracker';
 
 type Contact = Pick<ContactTracker, 'isClockConfirmed' | 'clockOffsetSeconds' | 'lastContactMs' | 'lastProblem'>;

@@ -2,9 +2,9 @@
  * Limits the node's waits between retries while a round or an epoch's setup is in progress. Otherwise, one maintenance
  * page with a long Retry-After would make the whole committee sleep through its deadline.
  */
-import { limitWait, Pauses, STEP_WAIT_SHARE } from '@secagg/coordinator-api';
+import { limitWait, Pauses, STEP_WAIT_SHARE } from '@secagg/coordinator-api/http/backoff';
 import { type RoundConfig } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { EPOCH_STEP_MS, getStepMs } from './step-deadlines';
 
 type Round = Pick<RoundConfig, 'cluster' | 'round' | 'round_time_ms' | 'deadline_ms'>;

@@ -3,7 +3,7 @@
  * decide within another round length, or within the coordinator's default `proposalTimeoutMs` if that is shorter.
  */
 import { type RoundConfig } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 type RoundTimes = Pick<RoundConfig, 'round_time_ms' | 'deadline_ms'>;
 

@@ -1,7 +1,7 @@
 /** Gives a feature its view of the core, which excludes the keys, the stores and the coordinator. */
 import { type Names } from '@secagg/gateway-formats/names';
 import { type FeatureHost, type RemoteJobs, type TotalStore } from '@secagg/node-feature/main';
-import { TOTALS } from '@secagg/schema/internal';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { type Config } from '../config';
 import { type ValueLog } from '../ingest/values';
 import { type Node } from '../node';

@@ -3,7 +3,7 @@ import { checkComparisonSettings, comparisonSettings } from '@secagg/node-compar
 import { parentSettings, routingSettings } from '@secagg/node-routing/settings';
 
 /** The default of `scoredShare`. The core declares that setting, because the trial's draw depends on it. */
-export { SCORED_SHARE } from '@secagg/priors/internal';
+export { SCORED_SHARE } from '@secagg/priors/internal/trial/draw';
 /** The default of `maxCostRatio`, which the core declares for the same reason. */
 export { INITIAL_MAX_COST_RATIO } from '@secagg/node-routing/settings';
 

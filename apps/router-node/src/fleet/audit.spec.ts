@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { transcriptMessage } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { audit } from './audit';
 
 const NOW_MS = Date.UTC(2026, 0, 1);

@@ -1,8 +1,10 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type AuditedRound } from '@secagg/protocol';
-import { auditInSteps, authorityOfRecord, type FleetView } from '@secagg/protocol/internal';
+import { auditInSteps } from '@secagg/protocol/internal/auditor/audit-round';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { authorityOfRecord } from '@secagg/protocol/internal/core/fleet/update-fleet';
 import { type Bytes, SecaggError, type Transcript } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 
 interface RoundName {
   readonly cluster: string;

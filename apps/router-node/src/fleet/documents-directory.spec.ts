@@ -2,7 +2,7 @@ import { renameSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
 import { SecaggError } from '@secagg/schema';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
 import { DocumentsDirectory } from './documents-directory';

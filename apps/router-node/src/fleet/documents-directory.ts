@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
-import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { type Logger } from 'pino';
-import { fileVersion, readLimitedFile } from '@secagg/host';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { fileVersion } from '@secagg/host/public-files';
 
 /** Verifies the documents, and throws a `SecaggError` to reject them. */
 interface Recipient {

@@ -1,9 +1,11 @@
 import { generateIdentityKey } from '@secagg/crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { systemRandom } from '@secagg/host';
-import { invite, LocalFleet } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { createClusterHash, SecaggError, type Signed } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { pino } from 'pino';
 import { CoordinatorContact } from '../connection/coordinator-contact';
 import { FleetTracker } from '../connection/fleet-tracker';

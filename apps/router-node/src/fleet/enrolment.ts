@@ -1,17 +1,17 @@
 /** Requests this node's certificate, and renews it well before it expires (docs/design/protocol.md, "Enrolment"). */
-import { pause } from '@secagg/coordinator-api';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { JOINING_MS, readLimitedFile } from '@secagg/host';
-import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { JOINING_MS } from '@secagg/host/logs';
+import { askToRenew, renewsAt } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { certificateProblem } from '@secagg/protocol/internal/core/fleet/fleet-problems';
+import { type FleetView, ownKey } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest, SecaggError } from '@secagg/schema';
-import {
-  enrolmentRequestMessage,
-  HOUR_MS,
-  invitationMessage,
-  MINUTE_MS,
-  type NotReady,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { enrolmentRequestMessage, invitationMessage } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { type NotReady } from '@secagg/schema/internal/readiness';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';

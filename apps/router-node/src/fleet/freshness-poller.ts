@@ -1,8 +1,9 @@
 /** Renews the freshness statement, and logs when this node stops or resumes participating because of its age. */
-import { pause } from '@secagg/coordinator-api';
-import { FreshnessLog } from '@secagg/host';
-import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol/internal';
-import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { FreshnessLog } from '@secagg/host/logs';
+import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol/internal/core/fleet/freshness';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
 import { TASKS } from '../tasks';

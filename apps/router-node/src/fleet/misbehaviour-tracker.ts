@@ -1,13 +1,14 @@
 /** Stores evidence of other parties' misbehaviour, and checks whether the policy excludes a party because of it. */
-import { type BackgroundTasks, failureFields } from '@secagg/host';
+import { failureFields } from '@secagg/host/logs';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import {
   canBeAccidental,
-  type FleetView,
   type Misbehaviour,
-  misbehaviourKey,
   ProvenMisbehaviour,
   verifyEvidence,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { misbehaviourKey } from '@secagg/protocol/internal/core/coordinator/standing';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';

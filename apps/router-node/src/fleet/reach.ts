@@ -2,7 +2,7 @@
  * Lets a node rejoin a fleet whose numbers have moved out of its reach (docs/design/protocol.md, "Numbers and
  * backups"). The owner's setting only widens the upper limit, so the node still never answers a number twice.
  */
-import { isWithinReach, MAX_FIRST_NUMBER } from '@secagg/protocol/internal';
+import { isWithinReach, MAX_FIRST_NUMBER } from '@secagg/protocol/internal/core/epoch/verified-epoch';
 import { type NumberGap } from '../conditions/number-conditions';
 import { type Config, named } from '../config';
 import { type Node } from '../node';

@@ -2,9 +2,9 @@
  * Handles the coordinator's unsigned responses (docs/design/protocol.md, "Unsigned answers"). None of them is treated
  * as final.
  */
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { type RoundStatus } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 

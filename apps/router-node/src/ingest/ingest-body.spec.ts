@@ -1,5 +1,5 @@
 import { Reports } from '@secagg/gateway-formats/report-counts';
-import { serializeError } from '@secagg/host';
+import { serializeError } from '@secagg/host/threads/errors';
 import { createMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { type IngestProgress, type IngestStep } from '../worker/messages';

@@ -1,8 +1,9 @@
 /** Streams a request body to the observation store. The main thread's work does not depend on the body's content. */
 import { type IngestAnswer } from '@secagg/client';
 import { MAX_READER_BYTES } from '@secagg/gateway-formats/reader-limits';
-import { deserializeError } from '@secagg/host';
-import { appendChunk, type Call } from '@secagg/http';
+import { deserializeError } from '@secagg/host/threads/errors';
+import { type Call } from '@secagg/http/operation';
+import { appendChunk } from '@secagg/http/request-body';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from '../worker/observation-store';
 import { type IngestStart, type IngestStep } from '../worker/messages';

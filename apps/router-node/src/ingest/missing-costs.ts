@@ -1,6 +1,6 @@
 /** Tracks the models whose successful calls have had no cost since the node started. */
 import { MAX_KEYS, type ModelSuccesses } from '@secagg/gateway-formats/value-counts';
-import { formatNames } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
 
 const MIN_UNPRICED_CALLS = 20;
 const FIX =

@@ -1,8 +1,8 @@
 /** Accepts precomputed signals on the main thread, and reports their state to the caller, the status and the log. */
 import { type SignalReceipt } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { type SignalStatus } from '@secagg/coordinator-api';
-import { type FleetView } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type SignalStatus } from '@secagg/coordinator-api/signal-status';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';

@@ -2,7 +2,8 @@ import { type OptionalValue } from '@secagg/gateway-formats/rows';
 import { countValues, DEFAULT_BOUNDS, getBounds } from '@secagg/gateway-formats/value-counts';
 import { createMetrics } from '@secagg/metrics';
 import { type RewardObservation } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, defaultFields } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { ValueLog } from './values';
 
 const row = (change: Partial<RewardObservation> = {}, dropped: OptionalValue[] = []) => ({

@@ -14,7 +14,11 @@ import {
 } from '@secagg/gateway-formats/value-counts';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type RoundLayout } from '@secagg/schema';
-import { formatNames, type SignalLayout, splitKey, toRecord, isWatchKey } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
+import { type SignalLayout } from '@secagg/schema/internal/layout/signal-tally';
+import { toRecord } from '@secagg/schema/internal/signal/measures';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Logger } from 'pino';
 import { ClippedMeans } from './clipped-means';
 import { MissingCosts } from './missing-costs';

@@ -5,11 +5,11 @@ import {
   formatHookVariables,
   getGatewayUrl,
   listGatewaySteps,
-  shellQuote,
   usesGatewayLines,
-} from '@secagg/host';
-import { type FleetView } from '@secagg/protocol/internal';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+} from '@secagg/host/gateway-lines';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { type Config } from '../config';
 
 type Guide = NonNullable<Status['connection']>;

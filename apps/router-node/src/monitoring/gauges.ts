@@ -1,8 +1,10 @@
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal, signalSummary } from '@secagg/coordinator-api';
-import { measureLifetimes, secondsLeft } from '@secagg/protocol/internal';
+import { signalSummary } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
+import { secondsLeft } from '@secagg/protocol/internal/core/fleet/freshness';
+import { measureLifetimes } from '@secagg/protocol/internal/core/fleet/lifetimes';
 import { splitSignalKey } from '@secagg/schema';
-import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal';
+import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
 import { type SignalService } from '../ingest/signal-service';
 import { type Node } from '../node';
 import { type BudgetGaugeParts, updateBudgetGauges } from '../rounds/budget';

@@ -1,4 +1,4 @@
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { predictLateStart } from './late-start';
 
 const MINUTE_MS = 60_000;

@@ -1,6 +1,7 @@
 /** Predicts whether a new node must skip the next round, because the fleet's period began before the node joined. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
-import { type FleetView, getPeriodMinimum, listRouters } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { getPeriodMinimum, listRouters } from '@secagg/protocol/internal/core/round/periods';
 import { type PartyId } from '@secagg/schema';
 import { MAX_START_DELAY_MS } from '../rounds/result-schedule';
 

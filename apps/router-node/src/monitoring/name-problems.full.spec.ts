@@ -1,5 +1,5 @@
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { createPayload, createSpan, wrapSpans } from '../../test/support/named-calls';
 import { SharingStore } from '../../test/support/sharing-store';
 import { useTestFolder } from '../../test/support/test-directory';

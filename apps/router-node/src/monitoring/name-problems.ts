@@ -1,6 +1,6 @@
 /** Distinguishes names that should match the catalogue from new models, and from models that only this member uses. */
-import { type Condition } from '@secagg/conditions';
-import { type Participation } from '@secagg/protocol/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
 import { splitSignalKey } from '@secagg/schema';
 import { type UnlistedModels } from '../worker/account/unlisted-models';
 import { type StoreStatus } from '../worker/messages';

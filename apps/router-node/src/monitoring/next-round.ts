@@ -2,7 +2,8 @@
  * Decides what the status may promise about the waiting requests. It reads the same problems as the verdict and the
  * page's headline, so that they cannot disagree (docs/design/adr/0343-one-answer-about-the-next-round.md).
  */
-import { type Condition, listBlockingProblems } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
+import { listBlockingProblems } from '@secagg/conditions/verdict';
 
 /** The expectations for the next round. */
 export interface Outlook {

@@ -1,10 +1,11 @@
 /** Runs every detector of a node, for the list of problems that its page, `secagg status` and `secagg doctor` show. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
-import { checkExpiries, type RejectedScrapes } from '@secagg/host';
+import { type RejectedScrapes } from '@secagg/host/monitor/rejected-scrapes';
+import { checkExpiries } from '@secagg/host/tls/tls-expiry';
 import { type Feature } from '@secagg/node-feature/main';
-import { describeMissingPeriods } from '@secagg/protocol/internal';
+import { describeMissingPeriods } from '@secagg/protocol/internal/core/round/periods';
 import { type Committee } from '../committee/committee';
 import { type CoordinatorContact } from '../connection/coordinator-contact';
 import { type RejectedBatches } from '../ingest/rejected-batches';

@@ -4,19 +4,19 @@
  * Readiness relies partly on unsigned responses, so the node's behaviour must never depend on it. Otherwise, an
  * attacker could silence a node by disrupting a few requests.
  */
-import { pause } from '@secagg/coordinator-api';
-import { type Condition } from '@secagg/conditions';
-import { JOINING_MS, ReadinessLog, toFleetCondition } from '@secagg/host';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type Condition } from '@secagg/conditions/condition';
+import { toFleetCondition } from '@secagg/host/fleet-conditions';
+import { JOINING_MS, ReadinessLog } from '@secagg/host/logs';
 import {
   certificateProblem,
-  clusterPolicy,
   clusterUnknown,
   documentProblems,
-  type FleetView,
   nameProblems,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/fleet-problems';
+import { clusterPolicy, type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { SecaggError } from '@secagg/schema';
-import { type NotReady } from '@secagg/schema/internal';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Node } from '../node';

@@ -1,5 +1,5 @@
 /** Detects mistakes in the setup of the node and its gateway that would otherwise go unnoticed. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type IngestSource } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
 import { type Config, isExposed } from '../config';

@@ -1,8 +1,8 @@
 /** Detects the symptoms that follow from the account and from the outcomes of the node's rounds. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { ofRoundKey } from '@secagg/protocol/internal';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type RejectedBatch } from '../ingest/rejected-batches';
 import { formatMinute, type ScheduleFacts } from '../rounds/result-schedule';
 import { OBSERVATIONS_FILE } from '../store/observations/observation-migrations';

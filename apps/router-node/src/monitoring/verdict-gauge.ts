@@ -4,7 +4,7 @@
  * the rest of the status.
  */
 import { type RouterNodeStatus } from '@secagg/client';
-import { getVerdict } from '@secagg/conditions';
+import { getVerdict } from '@secagg/conditions/verdict';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 
 type Metrics = Pick<RouterNodeMetrics, 'nodeWell' | 'namesMismatched' | 'differencesFromFleet'>;

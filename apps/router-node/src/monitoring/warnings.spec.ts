@@ -1,4 +1,4 @@
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { ModelsInUse } from '@secagg/node-routing/ranking/models-in-use';
 import { checkExposure } from './setup-warnings';

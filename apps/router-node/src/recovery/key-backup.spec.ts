@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { identityPublicKey, sealIdentityKey } from '@secagg/crypto/internal';
-import { createStoreKey, readIdentityFile } from '@secagg/host';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { createStoreKey, readIdentityFile } from '@secagg/host/identity-file';
 import { Database } from '@secagg/journal/sqlite';
 import { type PartyId } from '@secagg/schema';
 import { removeDirectory } from '@secagg/test-support/platform';

@@ -7,8 +7,9 @@
  */
 import { statSync } from 'node:fs';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
-import { boundPredecessor } from '@secagg/protocol/internal';
+import { getErrorMessage } from '@secagg/host/faults';
+import { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host/ledger-marker';
+import { boundPredecessor } from '@secagg/protocol/internal/core/router/predecessor';
 import { type Logger } from 'pino';
 import { type Config } from '../config';
 import { type Node } from '../node';

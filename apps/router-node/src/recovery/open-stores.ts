@@ -1,20 +1,14 @@
 /** Opens the node's databases and recovers the state that the previous run left. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { unitsToRho } from '@secagg/dp-noise/internal';
-import {
-  checkStoredAuthority,
-  closeAll,
-  createDataDirectory,
-  endStoreKeyChange,
-  exitCodes,
-  HostFault,
-  readStoredState,
-  startStoreThread,
-  type StoreKey,
-  type ThreadHost,
-} from '@secagg/host';
-import { type Participation } from '@secagg/protocol/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { exitCodes, HostFault, readStoredState } from '@secagg/host/faults';
+import { endStoreKeyChange, type StoreKey } from '@secagg/host/identity-file';
+import { createDataDirectory } from '@secagg/host/key-file';
+import { closeAll } from '@secagg/host/parts';
+import { checkStoredAuthority } from '@secagg/host/public-files';
+import { startStoreThread, type ThreadHost } from '@secagg/host/threads/store-thread';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Config, named } from '../config';

@@ -1,14 +1,9 @@
 /** Compares the forecast with the decisions of a real ledger. */
 import { type Budget, type LedgerState } from '@secagg/dp-noise';
-import {
-  applyLedgerEvent,
-  DAY_MS,
-  decideCharge,
-  decideCorrection,
-  emptyLedger,
-  ledgerBalance,
-} from '@secagg/dp-noise/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { decideCharge, decideCorrection } from '@secagg/dp-noise/internal/ledger/decide';
+import { applyLedgerEvent, DAY_MS, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { BudgetForecast, checkBudgetEnd, predictBudgetEnd, type SpendingPlan } from './budget-forecast';
 
 const START_MS = Date.UTC(2027, 0, 1, 3);

@@ -4,22 +4,18 @@
  * node's polls.
  */
 import { type ClusterBudget } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
-import { type Condition } from '@secagg/conditions';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Budget, type LedgerState } from '@secagg/dp-noise';
-import {
-  availableAt,
-  type Balance,
-  computeBudgetOutlook,
-  countRemainingRounds,
-  DAY_MS,
-  getSecondsUntilDay,
-  ledgerBalance,
-  unitsToRho,
-} from '@secagg/dp-noise/internal';
-import { certificateProblem, clusterBudget } from '@secagg/protocol/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { countRemainingRounds } from '@secagg/dp-noise/internal/ledger/allocation';
+import { computeBudgetOutlook, getSecondsUntilDay } from '@secagg/dp-noise/internal/ledger/outlook';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
+import { availableAt, type Balance, ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { certificateProblem } from '@secagg/protocol/internal/core/fleet/fleet-problems';
+import { clusterBudget } from '@secagg/protocol/internal/core/round/budget';
 import { SecaggError } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
 import { TASKS } from '../tasks';

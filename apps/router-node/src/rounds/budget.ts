@@ -1,15 +1,15 @@
 /** Summarises the privacy ledger for the operator. */
-import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
 import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
-import { type Balance, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { type Balance, ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import {
   breaksPromise,
-  describeSampling,
   effectiveBudget,
   protectionStatement,
   whileCounted,
-  windowEpsilon,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/round/budget';
+import { describeSampling, windowEpsilon } from '@secagg/protocol/internal/stored-rounds/sampled-ledger';
 import { type Node } from '../node';
 import { type RouterStore } from '../store/router/router-store';
 import { getRouterState } from './router-state';

@@ -2,10 +2,13 @@
  * Makes a node wait for its owner if `secagg fleet upgrade` has converted a cluster that shared less: one with sampled
  * rounds, or with the privacy unit `router`. The owner consents by setting `privacyUnit` to `request`.
  */
-import { type Condition } from '@secagg/conditions';
-import { hadSampledRounds } from '@secagg/host';
-import { ensure, type FleetView, type RouterState, type VerifiedRound } from '@secagg/protocol/internal';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { hadSampledRounds } from '@secagg/host/sampled-clusters';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { type RouterState } from '@secagg/protocol/internal/core/router/state';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { consentNeeded, type EarlierMode } from '../conditions/policy-conditions';
 import { type Config } from '../config';
 import { type SampledClusterTable } from '../store/router/sampled-clusters';

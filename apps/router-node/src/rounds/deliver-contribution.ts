@@ -5,11 +5,14 @@
  * A rejection does not settle the round, because the coordinator's errors are unsigned. Only the verified outcome shows
  * whether the contribution counted (follow-round.ts).
  */
-import { pause } from '@secagg/coordinator-api';
-import { failureFields } from '@secagg/host';
-import { receiveQuarantine, receiveReceipt, type RouterContext } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { failureFields } from '@secagg/host/logs';
+import { receiveQuarantine } from '@secagg/protocol/internal/core/router/check-round';
+import { receiveReceipt } from '@secagg/protocol/internal/core/router/contribute';
+import { type RouterContext } from '@secagg/protocol/internal/core/router/state';
 import { type SecaggError } from '@secagg/schema';
-import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRejectionDelayMs, isRejectionFinal } from '../fleet/unsigned-responses';
 import { type Node } from '../node';

@@ -1,5 +1,5 @@
 /** The conditions of a router whose data the published sums reveal. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 import { formatList } from '../conditions/format-list';
 
 export const oftenExcluded = defineCondition<{ readonly excluded: number; readonly rounds: number }>({

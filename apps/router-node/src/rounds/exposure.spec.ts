@@ -6,7 +6,7 @@ import {
   sumRows,
 } from '@secagg/fixtures/noisy-round';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { Exposure } from './exposure';
 import { readRequestCounts } from '../worker/account/request-counts';
 

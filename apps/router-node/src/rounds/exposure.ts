@@ -7,9 +7,10 @@
  * Only the status, the metrics and the log may read the findings. They depend on the node's data, so they must not
  * affect its participation. They are held in memory, and cover the time since the node started.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type RoundConfig } from '@secagg/schema';
-import { findScoreLimit, isClosed } from '@secagg/schema/internal';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
 import { type Node } from '../node';
 import { readRequestCounts, type RequestCounts } from '../worker/account/request-counts';
 import { type DominatedCounts, dominatesSum, oftenExcluded } from './exposure-conditions';

@@ -2,23 +2,21 @@
  * Polls for the outcome of a round until it is settled. Only a verified outcome settles a round. After any other
  * response from the coordinator, the node polls again (docs/design/protocol.md, "Unsigned answers").
  */
-import { failureFields } from '@secagg/host';
+import { failureFields } from '@secagg/host/logs';
+import { isHonoured } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { proofOfRound } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
 import {
-  answeredRound,
-  countDecided,
-  isHonoured,
-  namedView,
-  ofRoundKey,
-  openingShown,
-  type Participation,
-  proofOfRound,
-  sameBytes,
-  settleUndecided,
   type VerifiedInclusion,
   verifyInclusionProof,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { namedView } from '@secagg/protocol/internal/core/fleet/view-of-round';
+import { countDecided } from '@secagg/protocol/internal/core/round/attestation-time';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { answeredRound, openingShown, settleUndecided } from '@secagg/protocol/internal/core/router/settle';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
 import { type Node } from '../node';

@@ -2,17 +2,13 @@
  * Notices published rounds that include this node although it has no record of them, after a rollback or because a copy
  * of it is running (docs/design/protocol.md, "Forgotten rounds").
  */
-import { type Condition } from '@secagg/conditions';
-import { failureFields } from '@secagg/host';
-import {
-  chargeForgottenRound,
-  type OpenedRound,
-  type OpenedSums,
-  type RouterContext,
-  type RouterState,
-  verifyInclusionProof,
-} from '@secagg/protocol/internal';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { failureFields } from '@secagg/host/logs';
+import { verifyInclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { type OpenedRound, type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
+import { chargeForgottenRound } from '@secagg/protocol/internal/core/router/forgotten-rounds';
+import { type RouterContext, type RouterState } from '@secagg/protocol/internal/core/router/state';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Logger } from 'pino';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { roundForgotten } from '../conditions/round-conditions';

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { locateGuarantee } from '@secagg/host';
-import { type FleetView, formatGuarantee } from '@secagg/protocol/internal';
+import { locateGuarantee } from '@secagg/host/accepted-terms';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { formatGuarantee } from '@secagg/protocol/internal/policy/describe-guarantee';
 import { CLUSTER, createViews } from '../../test/support/policy-views';
 import { useTestFolder } from '../../test/support/test-directory';
 import { readJoinedTerms } from '../conditions/joined-terms';

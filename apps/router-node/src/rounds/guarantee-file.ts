@@ -1,8 +1,15 @@
 /** Updates the `privacy.txt` that `secagg join` saved, so that it describes the policy that the node follows. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { createTermsRecord, locateGuarantee, locateTermsRecord, readLimitedFile, writeAtomically } from '@secagg/host';
-import { type FleetView, formatGuarantee, type GuaranteeSettings, readSignalClauses } from '@secagg/protocol/internal';
+import { createTermsRecord, locateGuarantee, locateTermsRecord } from '@secagg/host/accepted-terms';
+import { writeAtomically } from '@secagg/host/disk';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import {
+  formatGuarantee,
+  type GuaranteeSettings,
+  readSignalClauses,
+} from '@secagg/protocol/internal/policy/describe-guarantee';
 import { readJoinedTerms } from '../conditions/joined-terms';
 import { type Config } from '../config';
 

@@ -2,19 +2,15 @@
  * Joins a round. The node checks the announcement, the observation store claims the data and builds the contribution,
  * and the node charges the budget and records it. All of this is durable before anything is sent.
  */
-import { pause } from '@secagg/coordinator-api';
-import { isDiskFault } from '@secagg/host';
-import {
-  checkRound,
-  checkSingleSum,
-  type FleetView,
-  ownKey,
-  recordContribution,
-  roundKey,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { isDiskFault } from '@secagg/host/faults';
+import { type FleetView, ownKey } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { checkSingleSum } from '@secagg/protocol/internal/core/round/single-sum';
+import { roundKey, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { recordContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { formatCondition } from '../conditions/reader';
 import { clusterUnconverted } from '../conditions/unconverted-cluster';
 import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';

@@ -1,17 +1,18 @@
 /** Verifies and stores the result of one round that this node did not join. */
 import {
-  countDecided,
   decisionProofOf,
-  observeAttested,
-  observeRound as verifyObserved,
-  ofRoundKey,
-  type OpenedSums,
   proofOfRound,
-  type RouterContext,
   verifyDecidedRound,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { observeAttested } from '@secagg/protocol/internal/accountability/proofs/observed-outcome';
+import { type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
+import { countDecided } from '@secagg/protocol/internal/core/round/attestation-time';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { observeRound as verifyObserved } from '@secagg/protocol/internal/core/router/check-round';
+import { type RouterContext } from '@secagg/protocol/internal/core/router/state';
 import { type AttestedOutcome, type DecisionProof, type Signed } from '@secagg/schema';
-import { certificateMessage, rosterMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { audit } from '../fleet/audit';
 import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';

@@ -2,10 +2,11 @@
  * Waits for the attested outcome of a published round, so that a router does not have to download the transcript
  * (docs/design/adr/0261-wait-for-the-attested-outcome.md). The wait depends only on public values and on chance.
  */
-import { pause } from '@secagg/coordinator-api';
-import { getAttestationTimes, MIN_ATTESTATION_MS, ofRoundKey, type VerifiedRound } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal/core/round/attestation-time';
+import { ofRoundKey, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type AttestedOutcome, type InclusionProof } from '@secagg/schema';
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus } from '../fleet/unsigned-responses';
 import { type Node } from '../node';

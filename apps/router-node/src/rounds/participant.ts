@@ -11,17 +11,14 @@
  * result (result-follower.ts).
  */
 import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
-import { failureFields } from '@secagg/host';
-import {
-  authorityKeysOf,
-  checkOf,
-  evidenceOfSecondAnnouncement,
-  isAnnounced,
-  ofRoundKey,
-  openAnnouncement,
-} from '@secagg/protocol/internal';
+import { failureFields } from '@secagg/host/logs';
+import { checkOf } from '@secagg/protocol/internal/core/checks/check';
+import { authorityKeysOf } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { ofRoundKey, openAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { evidenceOfSecondAnnouncement, isAnnounced } from '@secagg/protocol/internal/core/router/check-round';
 import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
-import { roundConfigMessage, unlessRefused } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { type NumberGap } from '../conditions/number-conditions';

@@ -1,5 +1,5 @@
 import { type RoundConfig } from '@secagg/schema';
-import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { SharingStore } from '../../test/support/sharing-store';
 import { useTestFolder } from '../../test/support/test-directory';
 import { PeriodService } from './period-service';

@@ -1,8 +1,13 @@
 /** Adds the limits of this node's store to its mark, and tells the store the policy's periods and pairs. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { checkMark, ensure, findMark, findPeriodEnd, type Participation } from '@secagg/protocol/internal';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
+import { findPeriodEnd } from '@secagg/protocol/internal/core/router/elapsed-period';
+import { checkMark, findMark } from '@secagg/protocol/internal/core/router/mark';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { MINUTE_MS, roundConfigMessage, type SignedPairs } from '@secagg/schema/internal';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { HOUR_MS } from '../store/retention-limits';

@@ -1,6 +1,6 @@
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { SecaggError } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { isTransient } from '../connection/coordinator-contact';
 import { type ValueLog } from '../ingest/values';
 import { type Node } from '../node';

@@ -1,9 +1,13 @@
 import { join } from 'node:path';
 import { epsilonToRho, type LedgerEvent, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { applyLedgerEvent, emptyLedger } from '@secagg/dp-noise/internal';
+import { applyLedgerEvent, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
 import { Database } from '@secagg/journal/sqlite';
-import { type FleetView, type RouterEvent, type RouterState, type VerifiedRound } from '@secagg/protocol/internal';
-import { createSignedLayout, DAY_MS, SIGNED_MEASURES } from '@secagg/schema/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { type RouterEvent, type RouterState } from '@secagg/protocol/internal/core/router/state';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { SIGNED_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type Config } from '../config';
 import { BudgetHistory } from '../store/router/budget-history';

@@ -4,8 +4,12 @@
  */
 import { type RouterNodeStatus } from '@secagg/client';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
-import { type FleetView, type VerifiedRound, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { whileCounted } from '@secagg/protocol/internal/core/round/budget';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { windowEpsilon } from '@secagg/protocol/internal/stored-rounds/sampled-ledger';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Config } from '../config';
 import { findRoundLimits, NO_LIMITS, type RoundLimits, selectWeaker } from '../store/router/round-limits';

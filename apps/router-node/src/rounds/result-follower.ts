@@ -2,11 +2,11 @@
  * Follows the results of rounds that this node did not join: rounds that it rejected or missed, and the latest round.
  * The coordinator's responses are unsigned, so a failed lookup is never remembered permanently.
  */
-import { failureFields } from '@secagg/host';
-import { roundKey } from '@secagg/protocol/internal';
-import { RETAINED_ROUNDS } from '@secagg/regressions';
+import { failureFields } from '@secagg/host/logs';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { type RoundStatus, SecaggError } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
 import { type Node } from '../node';

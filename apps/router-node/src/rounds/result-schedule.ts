@@ -7,8 +7,10 @@
  * coordinator can abuse the hints, so they affect only the status and the metrics, and never a round.
  */
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { clamp, formatDuration, MINUTE_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';

@@ -1,10 +1,13 @@
 /** Stores the verified results of rounds, and reports them to the features, the metrics and the log. */
 import { type PublishedSignal } from '@secagg/client';
-import { failureFields } from '@secagg/host';
+import { failureFields } from '@secagg/host/logs';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol/internal';
+import { type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type AttestedOutcome } from '@secagg/schema';
-import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { omitWatchKeys } from '@secagg/schema/internal/layout/omit-watch-keys';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
 import { type Logger } from 'pino';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type Node } from '../node';

@@ -4,18 +4,15 @@
  * The store decides what a contribution contains. This copy exists because the time at which the store settles a round
  * depends on the node's data, so a poll must not follow the store.
  */
-import { type Participation, roundKey as getRoundKey } from '@secagg/protocol/internal';
+import { roundKey as getRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  buildSignedFields,
-  carriesTotals,
-  createCarryError,
-  MAX_CARRIED_ROUNDS,
-  MAX_CARRY_MS,
-  nameFields,
-  roundConfigMessage,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { createCarryError } from '@secagg/schema/internal/layout/carried-totals';
+import { carriesTotals, nameFields } from '@secagg/schema/internal/layout/fields';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
+import { MAX_CARRIED_ROUNDS } from '@secagg/schema/internal/messages/carried';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type Node } from '../node';
 import { type RetainedRound } from '../store/observations/claims/carried-totals';
 import { type ClaimOutcome } from '../store/observations/claims/claims';

@@ -1,5 +1,5 @@
 /** Deletes data that is past its retention period, also while the coordinator is unreachable. */
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { type Node } from '../node';
 import { CLEANUP_INTERVAL_MS } from '../store/retention-limits';
 import { type RouterStore } from '../store/router/router-store';

@@ -3,9 +3,9 @@
  * The node sends the announcement back, so that the coordinator never signs the same round number twice
  * (docs/design/protocol.md, "Numbers and backups"). A coordinator with a new key receives a decision instead.
  */
-import { type Participation } from '@secagg/protocol/internal';
+import { type Participation } from '@secagg/protocol/internal/core/router/state';
 import { type Signed } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type NumberGap } from '../conditions/number-conditions';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';

@@ -1,7 +1,7 @@
 /** Sends verified rounds to the store's thread, where the trial and the features read them. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { ofRoundKey, roundKey } from '@secagg/protocol/internal';
-import { TOTALS } from '@secagg/schema/internal';
+import { ofRoundKey, roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { MAX_ROUNDS } from '../store/retention-limits';

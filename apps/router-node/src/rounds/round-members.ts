@@ -4,10 +4,12 @@
  * show who is absent. The requests depend only on public values.
  */
 import { EventEmitter, once } from 'node:events';
-import { listEligibleRouters, type OpenedSums, verifyInclusionProof } from '@secagg/protocol/internal';
-import { buildMemberHistory } from '@secagg/regressions';
+import { verifyInclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { listEligibleRouters } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
+import { buildMemberHistory } from '@secagg/regressions/member-changes';
 import { type PartyId } from '@secagg/schema';
-import { type MemberHistory } from '@secagg/schema/internal';
+import { type MemberHistory } from '@secagg/schema/internal/regression-report';
 import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
 import { type RouterStore } from '../store/router/router-store';

@@ -1,6 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { evolveRouter, LocalFleet, type RouterEvent, routerRole } from '@secagg/protocol/internal';
-import { decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
+import { evolveRouter, routerRole } from '@secagg/protocol/internal/core/router/role';
+import { type RouterEvent } from '@secagg/protocol/internal/core/router/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const startMs = 1_800_000_000_000;

@@ -1,4 +1,4 @@
-import { type RouterState } from '@secagg/protocol/internal';
+import { type RouterState } from '@secagg/protocol/internal/core/router/state';
 import { type RouterStore } from '../store/router/router-store';
 
 /** @throws SecaggError `unavailable` until the fleet documents are known */

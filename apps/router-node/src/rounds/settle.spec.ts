@@ -1,5 +1,5 @@
 import { type AbortReason, type VoteBody } from '@secagg/schema';
-import { voteBodyMessage } from '@secagg/schema/internal';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { pino } from 'pino';
 import { type RouterStore } from '../store/router/router-store';
 import { checkOneDecision } from './settle';

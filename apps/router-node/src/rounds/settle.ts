@@ -3,28 +3,30 @@
  * the result then change atomically.
  */
 import { type AcceptedDecision } from '@secagg/client';
-import { failureFields } from '@secagg/host';
+import { failureFields } from '@secagg/host/logs';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import {
-  answeredRound,
-  authorityOfRecord,
-  chargeForgottenRound,
-  decisionProofOf,
-  inclusionProof,
-  isSameDecision,
-  listOfTranscript,
-  namedView,
-  ofRoundKey,
-  proofOfRound,
   receiptEvidence,
+  verifyReceiptEvidence,
+} from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { decisionProofOf, proofOfRound } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import {
+  inclusionProof,
+  listOfTranscript,
+  type VerifiedInclusion,
+} from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { authorityOfRecord } from '@secagg/protocol/internal/core/fleet/update-fleet';
+import { namedView } from '@secagg/protocol/internal/core/fleet/view-of-round';
+import { isSameDecision, verifyDecision } from '@secagg/protocol/internal/core/round/decision';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { chargeForgottenRound } from '@secagg/protocol/internal/core/router/forgotten-rounds';
+import {
+  answeredRound,
   settleAborted,
   settleAttested,
   settleByProof,
   settlePublished,
-  type VerifiedInclusion,
-  verifyDecision,
-  verifyReceiptEvidence,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/router/settle';
 import {
   type AttestedOutcome,
   type Decision,
@@ -34,7 +36,7 @@ import {
   type Transcript,
   type VoteBody,
 } from '@secagg/schema';
-import { decisionProofMessage, type Standing } from '@secagg/schema/internal';
+import { decisionProofMessage, type Standing } from '@secagg/schema/internal/messages/transcript';
 import { type Logger } from 'pino';
 import { audit } from '../fleet/audit';
 import { type Node } from '../node';

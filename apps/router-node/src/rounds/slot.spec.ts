@@ -1,5 +1,7 @@
 import { type RoundConfig } from '@secagg/schema';
-import { createSignedLayout, defaultFields, listSignedKeys } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { listSignedKeys } from '@secagg/schema/internal/layout/signed-pairs';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { chooseSlot, preparationMs, readyBySlot, toLocalSendTime, chooseResumedSlot } from './slot';
 
 describe('the announced time', () => {

@@ -2,10 +2,13 @@
  * Chooses when to send a contribution. The time is fixed before the data is read, so that it does not reveal how long
  * preparation took (docs/design/protocol.md, "The slot").
  */
-import { pause } from '@secagg/coordinator-api';
-import { ensure, findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
+import { findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal/core/round/preparation-time';
 import { type RoundConfig } from '@secagg/schema';
-import { findScoreTarget, layoutDimension, type SignedPairs } from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { findScoreTarget } from '@secagg/schema/internal/layout/select-scores';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { type Config } from '../config';
 import { getSampleLimits } from '../store/observations/sample/sample-limits';
 import { getRequestLimit } from '../worker/messages';

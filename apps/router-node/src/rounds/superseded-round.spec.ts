@@ -1,4 +1,4 @@
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { isSuperseded } from './superseded-round';
 
 const createView = (takenAtMs: number | undefined) =>

@@ -1,5 +1,5 @@
 /** Distinguishes a change of the documents during a round from a coordinator that continues to use outdated ones. */
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type RoundConfig } from '@secagg/schema';
 
 /**

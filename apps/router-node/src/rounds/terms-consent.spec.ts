@@ -1,9 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createTermsRecord, locateGuarantee, locateTermsRecord } from '@secagg/host';
+import { createTermsRecord, locateGuarantee, locateTermsRecord } from '@secagg/host/accepted-terms';
 import { Database } from '@secagg/journal/sqlite';
-import { checkOf, findReliedTerms, type FleetView, type VerifiedRound } from '@secagg/protocol/internal';
-import { describePairMinimum } from '@secagg/schema/internal';
+import { checkOf } from '@secagg/protocol/internal/core/checks/check';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { findReliedTerms } from '@secagg/protocol/internal/policy/weaker-terms';
+import { describePairMinimum } from '@secagg/schema/internal/layout/displayed-values';
 import { CLUSTER, createViews, type TermChanges } from '../../test/support/policy-views';
 import { useTestFolder } from '../../test/support/test-directory';
 import { routerMigrations } from '../store/router/router-migrations';

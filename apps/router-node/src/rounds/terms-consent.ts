@@ -4,17 +4,17 @@
  * the owner, so the node can reveal it to the coordinator.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { type Condition } from '@secagg/conditions';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { isLoopbackHost } from '@secagg/host';
+import { type Condition } from '@secagg/conditions/condition';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { isLoopbackHost } from '@secagg/host/loopback';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import {
-  ensure,
   findReliedTerms,
-  type FleetView,
   listTermsNeedingConsent,
   strengthenTerms,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/policy/weaker-terms';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { readJoinedTerms } from '../conditions/joined-terms';

@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { createAliases } from '@secagg/gateway-formats/aliases';
-import { computePublishedPriors } from '@secagg/priors/internal';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { type Node } from '../node';
 import { RankingIds } from '../store/observations/sample/ranking-ids';
 import { TrialService } from './trial-service';

@@ -8,7 +8,7 @@
 import { type RankingNote } from '@secagg/node-feature/core-types';
 import { type Trial } from '@secagg/node-feature/main';
 import { type PriorOptions, priorOptionsSchema, type PublishedPriors } from '@secagg/priors';
-import { drawTrial, type TrialRequest } from '@secagg/priors/internal';
+import { drawTrial, type TrialRequest } from '@secagg/priors/internal/trial/draw';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { drawUniform } from '../secrets/secret-random';

@@ -1,8 +1,8 @@
 /** Determines whether the privacy budget prevents further vector rounds, so that a trainer does not wait in vain. */
 import { type ClusterBudget } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { availableAt, ledgerBalance } from '@secagg/dp-noise/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { availableAt, ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { bindingBudget, type BudgetSources } from './budget';
 import { getRouterState } from './router-state';
 import { type InsufficientBudget } from '../conditions/round-conditions';

@@ -1,6 +1,6 @@
 /** Validates the options of the vector calls. Each function throws a `SecaggError` that names the option. */
 import { SecaggError, type VectorShape } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 
 export function checkAfter(after: number | undefined): void {
   if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return;

@@ -1,6 +1,6 @@
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type ClusterHash } from '@secagg/schema';
-import { voteBodyMessage } from '@secagg/schema/internal';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { findMinVectorAfter, type VectorRoundParts } from './vector-rounds';
 import { VectorService } from './vector-service';
 

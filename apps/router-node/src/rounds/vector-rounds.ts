@@ -1,8 +1,10 @@
 /** The steps in which a vector round differs from other rounds: which vector it may use, and what the node stores. */
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { type OpenedResult } from '@secagg/protocol';
-import { decodeVectorSum, type OpenedSums } from '@secagg/protocol/internal';
-import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
+import { type OpenedSums } from '@secagg/protocol/internal/core/result/audited-round';
+import { decodeVectorSum } from '@secagg/protocol/internal/core/result/vector-result';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Node } from '../node';
 import { type RouterStore } from '../store/router/router-store';
 import { type StoredVectorResult } from '../store/router/vector-results';

@@ -10,17 +10,12 @@ import {
   type VectorResult,
   type VectorSubmission,
 } from '@secagg/client';
-import { createVectorResult } from '@secagg/client/internal';
-import { Changes } from '@secagg/http';
-import { roundKey } from '@secagg/protocol/internal';
+import { createVectorResult } from '@secagg/client/internal/router-node/vectors';
+import { Changes } from '@secagg/http/changes';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { SecaggError, type VectorShape } from '@secagg/schema';
-import {
-  getVectorShape,
-  measureVector,
-  parseVector,
-  type VectorLayout,
-  voteBodyMessage,
-} from '@secagg/schema/internal';
+import { getVectorShape, measureVector, parseVector, type VectorLayout } from '@secagg/schema/internal/layout/vector';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { type RouterStore } from '../store/router/router-store';

@@ -1,7 +1,9 @@
 import { type BudgetHistoryPage } from '@secagg/client';
-import { budgetHistorySchema } from '@secagg/client/internal';
-import { unitsToRho } from '@secagg/dp-noise/internal';
-import { defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
+import { budgetHistorySchema } from '@secagg/client/internal/router-node/replies';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { json, describeReply } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { integerText } from '@secagg/http/parameters';
 import { type PrivacySources, routerPrivacy } from '../rounds/budget';
 
 const DEFAULT_LIMIT = 100;

@@ -1,4 +1,4 @@
-import { defineOperation, noContent, type Operation } from '@secagg/http';
+import { defineOperation, noContent, type Operation } from '@secagg/http/operation';
 import { type OwnerProofs } from '../secrets/owner-proofs';
 import { restrictCallers } from './callers';
 

@@ -1,7 +1,8 @@
 /** States who may call each operation that can change state (docs/design/adr/0334-only-the-owner-changes-its-choices.md). */
-import { type Operation, problemReply } from '@secagg/http';
+import { type Operation } from '@secagg/http/operation';
+import { problemReply } from '@secagg/http/problem';
 import { SecaggError } from '@secagg/schema';
-import { OWNER_PROOF_HEADER } from '@secagg/schema/internal';
+import { OWNER_PROOF_HEADER } from '@secagg/schema/internal/messages/owner-proof';
 import * as z from 'zod';
 import { type OwnerProofs } from '../secrets/owner-proofs';
 

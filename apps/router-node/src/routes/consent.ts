@@ -1,7 +1,8 @@
 /** Lets the node's owner accept a policy with weaker terms. */
-import { consentReceiptSchema } from '@secagg/client/internal';
-import { parseJsonBody } from '@secagg/host';
-import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { consentReceiptSchema } from '@secagg/client/internal/router-node/replies';
+import { parseJsonBody } from '@secagg/host/json-text';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
 import * as z from 'zod';
 import { type Node } from '../node';
 import { type TermsConsent } from '../rounds/terms-consent';

@@ -1,17 +1,10 @@
-import { acceptedDecisionSchema } from '@secagg/client/internal';
-import {
-  bytesReply,
-  cbor,
-  defineOperation,
-  json,
-  jsonReply,
-  ofRound,
-  type Operation,
-  describeReply,
-} from '@secagg/http';
-import { roundKey } from '@secagg/protocol/internal';
+import { acceptedDecisionSchema } from '@secagg/client/internal/router-node/replies';
+import { cbor, json, describeReply } from '@secagg/http/content';
+import { bytesReply, defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { ofRound } from '@secagg/http/parameters';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { SecaggError } from '@secagg/schema';
-import { decisionProofMessage } from '@secagg/schema/internal';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { type AbortParts, acceptDecision } from '../rounds/settle';
 
 const NO_DECISION = 'this node has not verified a decision on this round, or no longer stores it';

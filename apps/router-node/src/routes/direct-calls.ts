@@ -1,7 +1,7 @@
 /** Implements the methods of the node's handle. They share their code with the corresponding HTTP routes. */
 import { type PublishedSignal, type RequestRank, type RequestRankAnswer } from '@secagg/client';
-import { type ServiceHandle } from '@secagg/host';
-import { type DirectCaller } from '@secagg/http';
+import { type ServiceHandle } from '@secagg/host/service-types';
+import { type DirectCaller } from '@secagg/http/direct-caller';
 import { SecaggError } from '@secagg/schema';
 import { type NodeVectors, type Ranking, type RouterNode } from '../handle';
 

@@ -1,6 +1,8 @@
 /** Accepts fleet documents from sources other than the coordinator. The documents' signatures authenticate them. */
-import { cbor, defineOperation, noContent, type Operation, readMessage } from '@secagg/http';
-import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema/internal';
+import { cbor } from '@secagg/http/content';
+import { defineOperation, noContent, type Operation, readMessage } from '@secagg/http/operation';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { type FleetTracker } from '../connection/fleet-tracker';
 
 export const documentRoutes = (fleet: FleetTracker): Operation[] => [

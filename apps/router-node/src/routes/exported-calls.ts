@@ -1,7 +1,8 @@
 /** The route to which `secagg send` reports the calls of an exported log. */
-import { exportAnswerSchema } from '@secagg/client/internal';
+import { exportAnswerSchema } from '@secagg/client/internal/router-node/replies';
 import { exportedCall } from '@secagg/gateway-formats/exported-call-schema';
-import { defineOperation, describeReply, json, jsonLines, jsonReply, type Operation } from '@secagg/http';
+import { describeReply, json, jsonLines } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
 import { SecaggError } from '@secagg/schema';
 import { toTransferable } from '../ingest/ingest-body';
 import { recordOutcome } from '../ingest/record-outcome';

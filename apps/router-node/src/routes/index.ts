@@ -1,13 +1,8 @@
 /** Assembles all HTTP operations of the node. */
-import {
-  getHealth,
-  getMetrics,
-  getOpenApi,
-  getStoreReadiness,
-  type Logins,
-  pageOperations,
-  sessionOperations,
-} from '@secagg/http';
+import { type Logins, sessionOperations } from '@secagg/http/logins';
+import { getOpenApi } from '@secagg/http/openapi';
+import { pageOperations } from '@secagg/http/page/page-operations';
+import { getHealth, getMetrics, getStoreReadiness } from '@secagg/http/probes';
 import { type Node } from '../node';
 import { type RoundMembers } from '../rounds/round-members';
 import { type AbortParts } from '../rounds/settle';

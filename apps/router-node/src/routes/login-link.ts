@@ -1,6 +1,8 @@
 /** Logs a browser in with a link that `secagg start` or `secagg status` has printed. */
-import { LOGIN_CODE_BYTES } from '@secagg/host';
-import { cbor, defineOperation, type Logins, noContent, type Operation } from '@secagg/http';
+import { LOGIN_CODE_BYTES } from '@secagg/host/login-code';
+import { cbor } from '@secagg/http/content';
+import { type Logins } from '@secagg/http/logins';
+import { defineOperation, noContent, type Operation } from '@secagg/http/operation';
 import { SecaggError } from '@secagg/schema';
 import * as z from 'zod';
 import { LoginLinks } from '../secrets/login-links';

@@ -1,7 +1,8 @@
 /** Reports which model and task names of waiting observations are in the catalogue, and previews aliases. */
-import { nameReportSchema } from '@secagg/client/internal';
+import { nameReportSchema } from '@secagg/client/internal/router-node/replies';
 import { aliasRules } from '@secagg/gateway-formats/aliases';
-import { defineOperation, describeReply, json, JSON_TYPE, type Operation, type Reply } from '@secagg/http';
+import { describeReply, json, JSON_TYPE } from '@secagg/http/content';
+import { defineOperation, type Operation, type Reply } from '@secagg/http/operation';
 import { type ObservationStore } from '../worker/observation-store';
 
 const MAX_BODY_BYTES = 8 * 1024 * 1024;

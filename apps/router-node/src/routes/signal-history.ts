@@ -1,7 +1,11 @@
-import { buildPairHistory, type HistorySource, pairHistorySchema } from '@secagg/coordinator-api';
-import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { buildPairHistory } from '@secagg/coordinator-api/history/build-history';
+import { type HistorySource } from '@secagg/coordinator-api/history/pair-rounds';
+import { pairHistorySchema } from '@secagg/coordinator-api/history/schema';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { describePairParameter, omitsFailedLatencies } from '@secagg/schema/internal';
+import { omitsFailedLatencies } from '@secagg/schema/internal/layout/fields';
+import { describePairParameter } from '@secagg/schema/internal/signal/key';
 import { type Config } from '../config';
 import { type RoundMembers } from '../rounds/round-members';
 import { type RoundHistory } from '../store/router/round-history';

@@ -2,33 +2,30 @@
 import { randomFillSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type AtRest, generateIdentityKey } from '@secagg/crypto';
-import { sealIdentityKey, secretBytes } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { secretBytes } from '@secagg/crypto/internal/wipe';
 import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
+import { Faults, FileTooLargeError, HostFault, describeFileError } from '@secagg/host/faults';
 import {
-  ConfigError,
-  Faults,
-  FileTooLargeError,
-  HostFault,
   type IdentityFile,
-  InvalidValueError,
-  type LoginEntry,
-  parseJsonFile,
   promoteNextIdentity,
   readIdentityFile,
-  readLimitedFile,
-  readPublicKey,
-  readTokenFile,
   type StoreKey,
   systemRandom,
   takeStoreKey,
-  toVariableName,
-  createCertificateReader,
   writeNextIdentity,
-  describeFileError,
-} from '@secagg/host';
-import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol/internal';
+} from '@secagg/host/identity-file';
+import { readTokenFile } from '@secagg/host/key-file';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { type LoginEntry, readPublicKey, createCertificateReader } from '@secagg/host/public-files';
+import { ConfigError } from '@secagg/host/settings/read-settings';
+import { toVariableName } from '@secagg/host/settings/setting';
+import { parseJsonFile } from '@secagg/host/settings/text-file';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
+import { type FleetView, ownKey } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type Identity, sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import { withoutNulls } from '@secagg/schema/internal';
+import { withoutNulls } from '@secagg/schema/internal/input';
 import { type Config, named } from '../config';
 import { createTokenLogins } from './token-file';
 

@@ -1,4 +1,5 @@
-import { createLoginCode, hashToken } from '@secagg/host';
+import { createLoginCode } from '@secagg/host/login-code';
+import { hashToken } from '@secagg/host/public-files';
 import { LoginLinks } from './login-links';
 
 const TOKEN = 'a-token-of-some-length';

@@ -1,5 +1,6 @@
 /** Accepts the code of each login link once, within a few minutes of its creation. */
-import { type LoginEntry, verifyLoginCode } from '@secagg/host';
+import { verifyLoginCode } from '@secagg/host/login-code';
+import { type LoginEntry } from '@secagg/host/public-files';
 
 const LIFETIME_MS = 5 * 60_000;
 

@@ -1,7 +1,7 @@
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type PartyId } from '@secagg/schema';
-import { encodeOwnerRequest, type OwnerRequest } from '@secagg/schema/internal';
+import { encodeOwnerRequest, type OwnerRequest } from '@secagg/schema/internal/messages/owner-proof';
 import { random } from '@secagg/test-support/random';
 import { type OwnerParts, OwnerProofs } from './owner-proofs';
 

@@ -3,10 +3,15 @@
  * (docs/design/adr/0334-only-the-owner-changes-its-choices.md).
  */
 import { verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { type FleetView, hex, type Identity, ownKey } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { type FleetView, ownKey } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type RandomBytes } from '@secagg/schema';
-import { encodeOwnerRequest, MAX_OWNER_SIGNATURES, type OwnerRequest } from '@secagg/schema/internal';
+import {
+  encodeOwnerRequest,
+  MAX_OWNER_SIGNATURES,
+  type OwnerRequest,
+} from '@secagg/schema/internal/messages/owner-proof';
 
 const CHALLENGE_BYTES = 32;
 /** Limits how long an attacker can withhold a signed request that it has intercepted. */

@@ -1,5 +1,7 @@
 /** Lists the logins of the node's token. A token file is followed, so that a rotation needs no restart. */
-import { hashToken, HostFault, type LoginEntry, readTokenFile, cacheUntilChanged } from '@secagg/host';
+import { HostFault } from '@secagg/host/faults';
+import { readTokenFile } from '@secagg/host/key-file';
+import { hashToken, type LoginEntry, cacheUntilChanged } from '@secagg/host/public-files';
 import { type Config, named } from '../config';
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { hashToken, type LoginEntry } from '@secagg/host';
+import { hashToken, type LoginEntry } from '@secagg/host/public-files';
 import { Database } from '@secagg/journal/sqlite';
 import { until } from '@secagg/test-support/wait';
 import { useTestFolder } from '../../test/support/test-directory';

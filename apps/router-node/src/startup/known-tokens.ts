@@ -1,6 +1,6 @@
 /** Recognises the tokens that the node accepts or once accepted. A former token grants no access. */
 import { createHmac } from 'node:crypto';
-import { hashToken, type LoginEntry } from '@secagg/host';
+import { hashToken, type LoginEntry } from '@secagg/host/public-files';
 import { type Node } from '../node';
 import { type AcceptedTokenTable } from '../store/router/accepted-tokens';
 import { TASKS } from '../tasks';

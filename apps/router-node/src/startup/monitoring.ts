@@ -1,5 +1,5 @@
 /** Creates the readiness check, and collects the sources of the status and the gauges. */
-import { type OpenedService } from '@secagg/host';
+import { type OpenedService } from '@secagg/host/start-service';
 import { type Feature } from '@secagg/node-feature/main';
 import { Gauges } from '../monitoring/gauges';
 import { Readiness } from '../monitoring/readiness';

@@ -1,6 +1,6 @@
 /** Creates the parts that deal with the coordinator: the fleet's documents, and the node's two roles in a round. */
-import { type Loop } from '@secagg/host';
-import { certificateProblem } from '@secagg/protocol/internal';
+import { type Loop } from '@secagg/host/parts';
+import { certificateProblem } from '@secagg/protocol/internal/core/fleet/fleet-problems';
 import { Committee } from '../committee/committee';
 import { type Member } from '../committee/member';
 import { named } from '../config';

@@ -1,9 +1,10 @@
 /** Creates the parts with which the node accepts reports, and contributes them to rounds. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { createNames, type Names } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
-import { getErrorMessage, RejectedScrapes } from '@secagg/host';
-import { type FleetView, authorityKeysOf } from '@secagg/protocol/internal';
+import { getErrorMessage } from '@secagg/host/faults';
+import { RejectedScrapes } from '@secagg/host/monitor/rejected-scrapes';
+import { type FleetView, authorityKeysOf } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type IngestParts } from '../ingest/ingest-body';
 import { RejectedBatches } from '../ingest/rejected-batches';

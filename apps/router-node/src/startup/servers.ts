@@ -1,9 +1,10 @@
 /** Creates the node's HTTP servers, with their logins and operations. */
 import { type IncomingHttpHeaders } from 'node:http';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
-import { type HttpServers, httpServers, Logins, readBearerToken } from '@secagg/http';
+import { Logins, readBearerToken } from '@secagg/http/logins';
+import { type HttpServers, httpServers } from '@secagg/http/servers';
 import { SecaggError } from '@secagg/schema';
-import { fleetDocumentsMessage } from '@secagg/schema/internal';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
 import { type Warnings } from '../conditions/warning-list';
 import { checkRejection, INGEST_SOURCES } from '../monitoring/setup-warnings';
 import { createOperations } from '../routes';

@@ -3,7 +3,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ConfigError, findVolumeNode, type VolumeNode } from '@secagg/host';
+import { findVolumeNode, type VolumeNode } from '@secagg/host/node-volume';
+import { ConfigError } from '@secagg/host/settings/read-settings';
 
 export const INVITATION_VARIABLE = {
   variable: 'SECAGG_INVITATION',

@@ -1,7 +1,7 @@
 /** Fixed limits on what a node retains. The soak test injects smaller values (docs/contributing/fault-testing.md). */
 
 /** The units in which retention periods are measured. */
-export { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+export { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 
 /** How often the node deletes expired data. */
 export const CLEANUP_INTERVAL_MS = 600_000;

@@ -1,7 +1,7 @@
 /** Checks that the stores bind each encrypted value to its place, and wipe what they decrypt. */
 import { join } from 'node:path';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { createStoreKey } from '@secagg/host';
+import { createStoreKey } from '@secagg/host/identity-file';
 import { Database } from '@secagg/journal/sqlite';
 import { type PartyId } from '@secagg/schema';
 import { isWiped } from '@secagg/test-support/memory';

@@ -1,6 +1,6 @@
 import { wipe } from '@secagg/crypto';
 import { createAliases } from '@secagg/gateway-formats/aliases';
-import { createStoreKey, systemRandom } from '@secagg/host';
+import { createStoreKey, systemRandom } from '@secagg/host/identity-file';
 import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { type ObservationTables, openObservationTables } from '../store/observations/observation-tables';
 import { RankingIds } from '../store/observations/sample/ranking-ids';

@@ -1,8 +1,8 @@
 /** Creates the state that the services of the observation store share. */
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
-import { Jobs } from '@secagg/host';
+import { Jobs } from '@secagg/host/threads/jobs';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type ObservationTables } from '../store/observations/observation-tables';
 import { Account } from './account/account';
 import { WaitingNames } from './diagnostics/waiting-names';

@@ -2,9 +2,13 @@
  * A node must decide whether it can carry when it checks the announcement. The store reads the totals after the period's
  * rows, so a decision that it could still change would reveal how much data the node has.
  */
-import { LocalFleet, roundOf, type RoundPlan } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type RoundConfig } from '@secagg/schema';
-import { createSignedLayout, DAY_MS, MAX_CARRY_MS } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { RetainedRounds } from '../../src/rounds/retained-rounds';
 

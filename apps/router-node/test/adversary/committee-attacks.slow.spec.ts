@@ -6,20 +6,16 @@ import './support/without-checks';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import {
-  answer,
-  decidedSet,
-  evidenceOfTwo,
-  type Identity,
-  type OpenedViews,
-  openViews,
-  transferSeeds,
-  type VerifiedRound,
-  verifyDecision,
-  verifyEvidence,
-} from '@secagg/protocol/internal';
+import { evidenceOfTwo, verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { answer, transferSeeds } from '@secagg/protocol/internal/core/member/answer';
+import { type OpenedViews, openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { decidedSet } from '@secagg/protocol/internal/core/member/vote';
+import { verifyDecision } from '@secagg/protocol/internal/core/round/decision';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type Decision, type PartyId, type Signed } from '@secagg/schema';
-import { answerBodyMessage, answerMessage, decisionMessage, signedMessage, voteMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { answerBodyMessage, answerMessage, decisionMessage, voteMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { emptyContribution, reheaded, withBadBoxes } from './support/forge';

@@ -5,21 +5,13 @@
 import './support/without-checks';
 import { type LogLine } from '@secagg/fixtures/logged-process';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  publishedResult,
-  roundBinding,
-  roundKey,
-  type VerifiedRound,
-  verifyReceiptEvidence,
-} from '@secagg/protocol/internal';
+import { verifyReceiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { roundBinding, roundKey, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes, type Decision, type Transcript, transcriptMessage } from '@secagg/schema';
-import {
-  contributionMessage,
-  roundStatusMessage,
-  signedMessage,
-  voteBodyMessage,
-  voteMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { contributionMessage, voteBodyMessage, voteMessage } from '@secagg/schema/internal/messages/round';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';

@@ -3,17 +3,16 @@
  * stop each attack at a specific check.
  */
 import './support/without-checks';
-import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto/internal';
+import { type Seeds, seedsFromPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import { buildContribution, type Identity, type VerifiedRound } from '@secagg/protocol/internal';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type Contribution, type PartyId, type RoundConfig, type Signed } from '@secagg/schema';
-import {
-  contributionMessage,
-  createSignedLayout,
-  headerMessage,
-  reportMessage,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { contributionMessage, headerMessage, reportMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';

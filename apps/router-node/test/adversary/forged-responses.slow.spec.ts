@@ -5,17 +5,16 @@
 import './support/without-checks';
 import { type ServerResponse } from 'node:http';
 import { type MemberViews, type RoundConfig } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   memberViewsMessage,
-  openRoundMessage,
   quarantineMessage,
   roundConfigMessage,
-  roundStatusMessage,
-  signedMessage,
   voteBodyMessage,
-  workMessage,
-} from '@secagg/schema/internal';
-import { deriveRound, signDocument, type VerifiedRound } from '@secagg/protocol/internal';
+} from '@secagg/schema/internal/messages/round';
+import { openRoundMessage, roundStatusMessage, workMessage } from '@secagg/schema/internal/messages/work';
+import { deriveRound, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { pollUntil, eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type Attack, expectLayers, quietly } from './support/attack';

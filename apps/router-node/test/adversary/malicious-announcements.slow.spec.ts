@@ -5,7 +5,10 @@
 import './support/without-checks';
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { epochHash } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import {
   type Bytes,
   type Contribution,
@@ -14,7 +17,8 @@ import {
   type MemberIndex,
   type RoundConfig,
 } from '@secagg/schema';
-import { epochMessage, epochSignatureMessage, seatMessage, signedMessage } from '@secagg/schema/internal';
+import { epochMessage, epochSignatureMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';

@@ -3,7 +3,9 @@
  * receives, computed from the announcements alone, must equal the ledger's charges and never exceed the budget.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { configHash, headerHash, signDocument } from '@secagg/protocol/internal';
+import { headerHash } from '@secagg/protocol/internal/core/round/decision';
+import { configHash } from '@secagg/protocol/internal/core/round/verified-round';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type ClusterHash,
   createClusterHash,
@@ -15,11 +17,10 @@ import {
   contributionMessage,
   decisionMessage,
   headerMessage,
-  openRoundMessage,
-  problems,
   roundConfigMessage,
-  roundStatusMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { openRoundMessage, roundStatusMessage } from '@secagg/schema/internal/messages/work';
+import { problems } from '@secagg/schema/internal/problems';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -7,16 +7,13 @@ import { listLowerModels } from '@secagg/node-own-comparison/lower-models';
 import { PriorCalculator } from '@secagg/node-routing/beliefs/prior-calculator';
 import { type OwnRequests } from '@secagg/node-routing/store/own-requests';
 import { addStatistics, noOwnStatistics, type Prior, priorOptionsSchema, statisticsOf } from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/priors/internal';
-import { buildRegressionReport, summariseRound } from '@secagg/regressions';
-import {
-  buildSignedFields,
-  createSignedLayout,
-  limitPresence,
-  ownComparisonSchema,
-  type PoolableRound,
-  selectCompatible,
-} from '@secagg/schema/internal';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { summariseRound } from '@secagg/regressions/summary';
+import { type PoolableRound, selectCompatible } from '@secagg/schema/internal/layout/pool-rounds';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { ownComparisonSchema } from '@secagg/schema/internal/own-values';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 
 const [BUSY, RARE] = ['m:busy', 'm:rare'];

@@ -1,5 +1,5 @@
 /** Tests which data a node sends if rounds overlap, or if the coordinator changes the type of its rounds. */
-import { type RoundPlan } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
 import { eventually } from '@secagg/test-support/wait';
 import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';

@@ -3,7 +3,7 @@ import { type Feature } from '@secagg/node-feature/main';
 import { startOwnComparison } from '@secagg/node-own-comparison/main';
 import { openOwnComparison } from '@secagg/node-own-comparison/worker';
 import { type RewardObservation } from '@secagg/schema';
-import { type OwnSuccess } from '@secagg/schema/internal';
+import { type OwnSuccess } from '@secagg/schema/internal/own-values';
 import { eventually } from '@secagg/test-support/wait';
 import { createFeatureHost, type FeatureHostParts } from '../../src/features/feature-host';
 import { type ObservationStoreOptions } from '../../src/worker/messages';
@@ -22,8 +22,8 @@ jest.mock('../../src/features/main', () => ({
 /** Runs the store in this thread, because the shipped worker opens either all features or none. */
 const mockOpenStore = (options: ObservationStoreOptions): Promise<object> =>
   openObservationStore(options, (host) => ({ ownComparison: openOwnComparison(host) }));
-jest.mock('@secagg/host', () => ({
-  ...jest.requireActual<object>('@secagg/host'),
+jest.mock('@secagg/host/threads/store-thread', () => ({
+  ...jest.requireActual<object>('@secagg/host/threads/store-thread'),
   startStoreThread: (_script: string, options: ObservationStoreOptions) => mockOpenStore(options),
 }));
 

@@ -1,7 +1,8 @@
 /** Measures the epsilon of a request that changes its task (docs/design/annex.md, "A limit per pair"). */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { type RewardObservation } from '@secagg/schema';
-import { getChangedRequestFactor, requestNorm } from '@secagg/schema/internal';
+import { getChangedRequestFactor } from '@secagg/schema/internal/layout/request-distance';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
 import { PairStore } from '../support/pair-store';
 import { useTestFolder } from '../support/test-directory';
 

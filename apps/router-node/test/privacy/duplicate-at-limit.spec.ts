@@ -1,14 +1,11 @@
 /** Checks the bounds in docs/design/privacy-analysis.md, "A request that counts twice". */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { SignalAccumulator } from '@secagg/schema';
-import {
-  buildSignedFields,
-  createSignedLayout,
-  encodeAndReport,
-  getChangedRequestFactor,
-  requestNorm,
-  sumRequestSignal,
-} from '@secagg/schema/internal';
+import { getChangedRequestFactor } from '@secagg/schema/internal/layout/request-distance';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { encodeAndReport } from '@secagg/schema/internal/layout/signal-report';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { sumRequestSignal } from '@secagg/schema/internal/signal/totals';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { PairStore } from '../support/pair-store';
 import { useTestFolder } from '../support/test-directory';

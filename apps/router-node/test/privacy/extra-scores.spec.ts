@@ -1,7 +1,7 @@
 /** Checks which scores a node with `scoresPerPair` contributes. pair-sensitivity.spec.ts checks their privacy. */
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type RewardObservation } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../../src/worker/messages';

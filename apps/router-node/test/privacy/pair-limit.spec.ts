@@ -1,6 +1,6 @@
 /** Checks what a node stores, counts and reports if the policy signs a limit per pair. */
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type ObservationSettings, type Prepared } from '../../src/worker/messages';
 import { SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';

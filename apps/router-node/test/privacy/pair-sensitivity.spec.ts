@@ -1,6 +1,7 @@
 /** Changes each request in turn, and checks the bounds in docs/design/annex.md, "A limit per pair". */
 import { createHash } from 'node:crypto';
-import { getChangedRequestFactor, requestNorm } from '@secagg/schema/internal';
+import { getChangedRequestFactor } from '@secagg/schema/internal/layout/request-distance';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type DrawnRequest, type PairLimits, PairStore } from '../support/pair-store';
 import { useTestFolder } from '../support/test-directory';

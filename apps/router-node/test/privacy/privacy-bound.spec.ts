@@ -1,5 +1,5 @@
 /** Tests that a running node records the limits of its rounds, and reports their bound only in its status. */
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

@@ -1,13 +1,15 @@
 /** Checks that each of the node's secrets comes from the platform's generator. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { createStoreKey, systemRandom } from '@secagg/host';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { createStoreKey, systemRandom } from '@secagg/host/identity-file';
 import { Database } from '@secagg/journal/sqlite';
-import { drawTrial } from '@secagg/priors/internal';
-import { type FleetView, prepareContribution, takeSeat } from '@secagg/protocol/internal';
+import { drawTrial } from '@secagg/priors/internal/trial/draw';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { takeSeat } from '@secagg/protocol/internal/core/member/epochs';
+import { prepareContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type PartyId } from '@secagg/schema';
-import { encodeAndReport } from '@secagg/schema/internal';
+import { encodeAndReport } from '@secagg/schema/internal/layout/signal-report';
 import { createPayload } from '@secagg/test-support/mock-gateway';
 import { RANDOM_LENGTHS, withSeededPlatform } from '@secagg/test-support/platform-random';
 import { random } from '@secagg/test-support/random';
@@ -31,11 +33,16 @@ function mockExports(module: string, ...names: string[]): object {
   const actual = jest.requireActual<Record<string, () => unknown>>(module);
   return { ...actual, ...Object.fromEntries(names.map((name) => [name, jest.fn(actual[name])])) };
 }
-jest.mock('@secagg/protocol/internal', () =>
-  mockExports('@secagg/protocol/internal', 'prepareContribution', 'takeSeat'),
+jest.mock('@secagg/protocol/internal/core/router/contribute', () =>
+  mockExports('@secagg/protocol/internal/core/router/contribute', 'prepareContribution'),
 );
-jest.mock('@secagg/schema/internal', () => mockExports('@secagg/schema/internal', 'encodeAndReport'));
-jest.mock('@secagg/priors/internal', () => mockExports('@secagg/priors/internal', 'drawTrial'));
+jest.mock('@secagg/protocol/internal/core/member/epochs', () =>
+  mockExports('@secagg/protocol/internal/core/member/epochs', 'takeSeat'),
+);
+jest.mock('@secagg/schema/internal/layout/signal-report', () =>
+  mockExports('@secagg/schema/internal/layout/signal-report', 'encodeAndReport'),
+);
+jest.mock('@secagg/priors/internal/trial/draw', () => mockExports('@secagg/priors/internal/trial/draw', 'drawTrial'));
 beforeEach(() => jest.clearAllMocks());
 
 const folder = useTestFolder();

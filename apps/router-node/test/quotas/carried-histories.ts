@@ -1,5 +1,5 @@
 /** Draws histories of several rounds, in which a malicious coordinator chooses the outcomes and the spans. */
-import { type Carried } from '@secagg/schema/internal';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import {
   compareRounds,

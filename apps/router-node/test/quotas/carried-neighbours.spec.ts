@@ -3,7 +3,7 @@
  * rounds reveal. The sum must stay within the norm of one round.
  */
 import { type FieldSpec } from '@secagg/schema';
-import { requestNorm } from '@secagg/schema/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
 import { CarriedTotals } from '../../src/store/observations/claims/carried-totals';
 import { useTestFolder } from '../support/test-directory';
 import { listCarriedNeighbours, RoundScript } from './carried-histories';

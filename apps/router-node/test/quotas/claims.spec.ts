@@ -1,5 +1,5 @@
 /** Checks the work and the account of claims with quotas, through retries, crashes and new policies. */
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { ObservationTable } from '../../src/store/observations/rows/observations';
 import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';
 import { Claims } from '../../src/store/observations/claims/claims';

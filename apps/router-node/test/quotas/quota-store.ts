@@ -1,6 +1,7 @@
 /** Drives the services of a store with quotas. Each test opens its own store, which is closed afterwards. */
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';

@@ -7,14 +7,10 @@ import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { type FieldSpec, type RoundConfig, SecaggError } from '@secagg/schema';
-import {
-  buildSignedFields,
-  type Carried,
-  createSignedLayout,
-  listSignedKeys,
-  requestNorm,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { listSignedKeys, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
 import { evictClaimSurplus } from '../../src/store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';

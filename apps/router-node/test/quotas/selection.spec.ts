@@ -2,7 +2,7 @@
  * Compares a round's rows with the rows that the analysis prescribes. Comparing neighbours cannot replace this, because
  * it misses a bug that affects both histories equally.
  */
-import { buildWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { CHUNK } from '../../src/store/observations/rows/observations';
 import { MIN_TRIAL_DRAW } from '../../src/store/observations/sample/draws';
 import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';

@@ -1,7 +1,7 @@
 /** Runs rounds with quotas through the store's services, with their queue, transactions and account. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { checkScores } from '../../src/monitoring/problems';
 import { ObservationTable } from '../../src/store/observations/rows/observations';
 import { countOutcomes } from '../../src/store/observations/claims/outcomes';

@@ -2,7 +2,7 @@
 import { type NameReport } from '@secagg/client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { createPayload, createSpan, wrapSpans } from '../support/named-calls';
 import { SharingStore } from '../support/sharing-store';

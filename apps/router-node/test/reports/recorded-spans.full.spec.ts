@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SCOPE_ATTRIBUTE } from '@secagg/gateway-formats/otlp/conventions';
 import { findSpanRules } from '@secagg/gateway-formats/otlp/instrumentations';
-import { countOutputTokens } from '@secagg/schema/internal';
+import { countOutputTokens } from '@secagg/schema/internal/signal/token-counts';
 import { RECORDED_CALLS, type RecordedCall, TIMEOUT_MS } from '@secagg/testbed/recordings/calls';
 import { type ExportRequest } from '@secagg/mock-services/otlp';
 import { ENCODINGS } from '@secagg/testbed/recordings/field-orders';

@@ -2,7 +2,7 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RewardObservation } from '@secagg/schema';
-import { roundStatusMessage } from '@secagg/schema/internal';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

@@ -1,15 +1,15 @@
 /** Tests that real routers without a seat learn a result without the transcript, although the members are slow. */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import type * as protocol from '@secagg/protocol/internal';
-import { readProofMessage } from '@secagg/schema/internal';
+import type * as protocol from '@secagg/protocol/internal/core/round/attestation-time';
+import { readProofMessage } from '@secagg/schema/internal/messages/read-proof';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
 
 // A real transcript of several megabytes would take a minute to build, so each contribution counts as a thousand.
-jest.mock('@secagg/protocol/internal', () => {
-  const actual = jest.requireActual<typeof protocol>('@secagg/protocol/internal');
+jest.mock('@secagg/protocol/internal/core/round/attestation-time', () => {
+  const actual = jest.requireActual<typeof protocol>('@secagg/protocol/internal/core/round/attestation-time');
   const getAttestationTimes: typeof actual.getAttestationTimes = (round, contributions) =>
     actual.getAttestationTimes(round, 1000 * contributions);
   return { ...actual, getAttestationTimes };

@@ -1,6 +1,6 @@
 /** Runs a node whose cluster received signed pairs after a policy that allowed sampled rounds. */
 import { Database } from '@secagg/journal/sqlite';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal/messages/round';
 import { eventually } from '@secagg/test-support/wait';
 import { routerMigrations } from '../../src/store/router/router-migrations';
 import { CoordinatorDouble } from '../support/coordinator-double';

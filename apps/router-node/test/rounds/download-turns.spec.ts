@@ -1,7 +1,7 @@
 /** Tests that a download which keeps failing does not block the downloads of other rounds. */
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { SlowMember } from '../support/slow-member';
 
 const FAILURE_MS = 20_000;

@@ -4,9 +4,13 @@
  */
 import { copyFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createAuthority, type FleetDocuments, signFreshness, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { createAuthority } from '@secagg/protocol/internal/core/fleet/authority';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { signFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
-import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { freePort } from '@secagg/test-support/ports';

@@ -3,16 +3,12 @@
  * honest coordinator.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { computeFleetEtag } from '@secagg/coordinator-api';
-import { signDocument } from '@secagg/protocol/internal';
+import { computeFleetEtag } from '@secagg/coordinator-api/coordinator/fleet-etag';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type RewardObservation, type RoundConfig } from '@secagg/schema';
-import {
-  memberViewsMessage,
-  openRoundMessage,
-  roundConfigMessage,
-  roundStatusMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { memberViewsMessage, roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage, roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -2,15 +2,12 @@
  * Tests GET /v1/signal after a round whose result is impossible for an honest fleet. It must return the last usable
  * result and explain why there is no newer one.
  */
-import {
-  checkRound,
-  contribute,
-  emptyRouter,
-  evolveRouter,
-  type RouterContext,
-  takeFreshness,
-} from '@secagg/protocol/internal';
-import { openRoundMessage } from '@secagg/schema/internal';
+import { takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { checkRound } from '@secagg/protocol/internal/core/router/check-round';
+import { contribute } from '@secagg/protocol/internal/core/router/contribute';
+import { evolveRouter } from '@secagg/protocol/internal/core/router/role';
+import { emptyRouter, type RouterContext } from '@secagg/protocol/internal/core/router/state';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';

@@ -1,7 +1,8 @@
 /** Runs complete rounds with four real nodes. All are on the committee, and any one of them may be absent. */
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
 import { type RewardObservation, splitSignalKey } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { catalogue, CoordinatorDouble } from '../support/coordinator-double';

@@ -1,9 +1,9 @@
 /** Tests how long a router waits for an attested outcome, on a fake clock. attested-outcome.spec.ts runs real nodes. */
 import { setMaxListeners } from 'node:events';
-import { pause } from '@secagg/coordinator-api';
-import { getAttestationTimes } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { getAttestationTimes } from '@secagg/protocol/internal/core/round/attestation-time';
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { quietFleet, Scenario } from '../../../../libs/protocol/test/support/scenario';
 import { CoordinatorContact } from '../../src/connection/coordinator-contact';
 import { OutcomeWait, type RoundSize, type WaitParts } from '../../src/rounds/outcome-wait';

@@ -1,6 +1,8 @@
 /** Tests participation beyond a plain round: the budget, a malicious coordinator, and newer fleet documents. */
 import { type RewardObservation, transcriptMessage } from '@secagg/schema';
-import { defaultFields, roundConfigMessage, roundStatusMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { eventually } from '@secagg/test-support/wait';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { announceGroups } from '../../../../libs/protocol/test/stored-rounds/announce-groups';

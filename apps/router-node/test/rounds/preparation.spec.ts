@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeClient } from '@secagg/client';
-import { buildRegressionReport } from '@secagg/regressions';
+import { buildRegressionReport } from '@secagg/regressions/report';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { listRegistryPackages } from '@secagg/test-support/packages';

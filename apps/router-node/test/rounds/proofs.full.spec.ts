@@ -3,7 +3,10 @@
  * and to learn the latter from other nodes.
  */
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { headerHash, signDocument, verifyDecisionProof, verifyReceiptEvidence } from '@secagg/protocol/internal';
+import { verifyReceiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { headerHash } from '@secagg/protocol/internal/core/round/decision';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type ClusterHash,
   type RewardObservation,
@@ -11,16 +14,11 @@ import {
   type RoundPhase,
   SecaggError,
 } from '@secagg/schema';
-import {
-  contributionMessage,
-  decisionProofMessage,
-  headerMessage,
-  inclusionProofMessage,
-  problems,
-  receiptMessage,
-  roundStatusMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { contributionMessage, headerMessage, receiptMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage, inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
+import { problems } from '@secagg/schema/internal/problems';
 import { eventually } from '@secagg/test-support/wait';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';

@@ -1,9 +1,9 @@
 /** Tests that a node learns the changes of the members from attested outcomes, which list no routers. */
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
-import { type PairHistory } from '@secagg/coordinator-api';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
 import { type PartyId } from '@secagg/schema';
-import { inclusionProofMessage } from '@secagg/schema/internal';
+import { inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { eventually } from '@secagg/test-support/wait';
 import { routerMigrations } from '../../src/store/router/router-migrations';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -1,5 +1,6 @@
 /** Precomputed data may wait for another round only if its contribution can never be decrypted. */
-import { createSignedLayout, sumRequestSignal } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { sumRequestSignal } from '@secagg/schema/internal/signal/totals';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
 

@@ -1,14 +1,14 @@
 /** Tests a committee member whose downloads take many minutes. */
-import { pause } from '@secagg/coordinator-api';
-import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal/core/round/attestation-time';
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type MinimumRound } from '../../../../libs/protocol/test/support/minimum-round';
 import { GRACE_MS, SlowMember } from '../support/slow-member';
 
 // A round that really needs a long time would be too expensive to run.
-jest.mock('@secagg/protocol/internal', () => ({
-  ...jest.requireActual<object>('@secagg/protocol/internal'),
+jest.mock('@secagg/protocol/internal/core/round/attestation-time', () => ({
+  ...jest.requireActual<object>('@secagg/protocol/internal/core/round/attestation-time'),
   getAttestationTimes: jest.fn(),
 }));
 

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { once } from 'node:events';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { FleetTracker } from '../../src/connection/fleet-tracker';

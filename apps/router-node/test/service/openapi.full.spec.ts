@@ -3,7 +3,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { RouterNodeClient } from '@secagg/client';
 import { Conformance } from '@secagg/fixtures/api/conformance';
 import { databaseContent } from '@secagg/fixtures/api/database-content';
-import { BackgroundTasks } from '@secagg/host';
+import { BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { RetentionClock } from '../../src/connection/retention-clock';
 import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';

@@ -1,5 +1,6 @@
 /** Tests that start-up and --check-config report every configuration error immediately and name the setting. */
-import { runConfigCheck, type HostFault, toStartupFault } from '@secagg/host';
+import { type HostFault, toStartupFault } from '@secagg/host/faults';
+import { runConfigCheck } from '@secagg/host/run-service';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { chmodSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /** Checks the account of signals and observations, in fleets with and without periods. */
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { createPayload } from '../support/named-calls';
 import { SharingStore } from '../support/sharing-store';

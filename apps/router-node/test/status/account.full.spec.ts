@@ -1,11 +1,12 @@
 /** Checks the account and its symptoms against what the test has reported to a real store. */
 import { join } from 'node:path';
-import { listAccountLines } from '@secagg/conditions';
+import { listAccountLines } from '@secagg/conditions/layout';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { renderAccount } from '../../src/monitoring/account-summary';
 import { checkLastRejection } from '../../src/monitoring/problems';
 import { listSymptoms } from '../../src/monitoring/symptoms';

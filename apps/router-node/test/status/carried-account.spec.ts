@@ -6,21 +6,14 @@ import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type WorkerFeature } from '@secagg/node-feature/worker';
-import {
-  advanceSchedule,
-  LocalFleet,
-  planCarried,
-  type RoundState,
-  type SpanSchedule,
-} from '@secagg/protocol/internal';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { advanceSchedule, planCarried, type SpanSchedule } from '@secagg/protocol/internal/core/round/span-schedule';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  buildSignedFields,
-  createCarryError,
-  createSignedLayout,
-  DAY_MS,
-  readRoundSpans,
-} from '@secagg/schema/internal';
+import { createCarryError } from '@secagg/schema/internal/layout/carried-totals';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { readRoundSpans } from '@secagg/schema/internal/layout/spans';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { configSchema } from '../../src/config';
 import { renderAccount } from '../../src/monitoring/account-summary';

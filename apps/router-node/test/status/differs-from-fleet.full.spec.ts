@@ -1,6 +1,6 @@
 /** Runs rounds with signed pairs among nodes without features, one of which reports milliseconds. */
 import { SignalAccumulator } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

@@ -1,6 +1,6 @@
 /** Tests what a node reports before its gateway's requests count. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { listAccountLines } from '@secagg/conditions';
+import { listAccountLines } from '@secagg/conditions/layout';
 import { SKIP_REASONS } from '@secagg/gateway-formats/rows';
 import { freePort } from '@secagg/test-support/ports';
 import { useTestNode } from '../support/use-test-node';

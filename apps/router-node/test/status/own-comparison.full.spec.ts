@@ -9,7 +9,7 @@ import {
 import { compareWithOthers } from '@secagg/node-own-comparison/compare-with-others';
 import { listLowerModels } from '@secagg/node-own-comparison/lower-models';
 import { listSlowerPairs } from '@secagg/node-own-comparison/slower-pairs';
-import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal/own-values';
 
 const TASKS = [
   { success: 0.98, quality: 0.9, latency: 1, cost: 2e-6 },

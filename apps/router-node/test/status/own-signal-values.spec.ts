@@ -1,6 +1,6 @@
 /** Tests the comparison with other members for a gateway that sends precomputed signals. */
 import { type PriorsPack } from '@secagg/client';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

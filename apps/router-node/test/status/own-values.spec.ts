@@ -1,6 +1,6 @@
 /** Tests where a node serves its gateway's own values, in a round in which they differ from the other member's. */
 import { LocalPriors, type PriorsPack } from '@secagg/client';
-import { type OwnComparison, type OwnValues } from '@secagg/schema/internal';
+import { type OwnComparison, type OwnValues } from '@secagg/schema/internal/own-values';
 import { eventually } from '@secagg/test-support/wait';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { CoordinatorDouble } from '../support/coordinator-double';

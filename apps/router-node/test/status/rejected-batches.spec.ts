@@ -1,7 +1,7 @@
 /** Checks that a period of rejected batches degrades a node, unless a stranger sent them. */
 import { writeFileSync } from 'node:fs';
 import { type RouterNodeStatus } from '@secagg/client';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { useTestNode } from '../support/use-test-node';
 

@@ -1,7 +1,8 @@
 /** Checks the outcomes of reports against the store's responses, and against the account, which counts independently. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as fc from 'fast-check';
 import { describeOutcomes } from '../../src/monitoring/report-outcomes';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';

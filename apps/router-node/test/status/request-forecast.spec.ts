@@ -1,7 +1,7 @@
 /** Compares the requests that a node's status promises to count with those that the next round counts. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { roundKey } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { renderAccount } from '../../src/monitoring/account-summary';
 import { assessNextRound, type NextRoundFacts } from '../../src/monitoring/next-round';
 import { summariseRequests } from '../../src/monitoring/request-summary';

@@ -1,7 +1,9 @@
 /** Checks the problem of a retired model over months of rounds, against a real store. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { createSignedLayout, DAY_MS, MIN_QUOTA } from '@secagg/schema/internal';
+import { MIN_QUOTA } from '@secagg/schema/internal/layout/quotas';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { listSymptoms } from '../../src/monitoring/symptoms';
 import { createPayload } from '../support/named-calls';
 import { SharingStore } from '../support/sharing-store';

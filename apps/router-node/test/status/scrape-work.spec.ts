@@ -15,8 +15,8 @@ async function mockOpenStore(options: ObservationStoreOptions): Promise<object> 
   store = jest.mocked(opened);
   return opened;
 }
-jest.mock('@secagg/host', () => ({
-  ...jest.requireActual<object>('@secagg/host'),
+jest.mock('@secagg/host/threads/store-thread', () => ({
+  ...jest.requireActual<object>('@secagg/host/threads/store-thread'),
   startStoreThread: (_script: string, options: ObservationStoreOptions) => mockOpenStore(options),
 }));
 

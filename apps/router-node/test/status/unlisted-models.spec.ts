@@ -1,8 +1,10 @@
 /** Checks the note about the last week's unlisted models, against a real store. */
-import { arrangeProblems, listProblems } from '@secagg/conditions';
+import { arrangeProblems } from '@secagg/conditions/layout';
+import { listProblems } from '@secagg/conditions/render';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { shellQuote } from '@secagg/host';
-import { createSignedLayout, DAY_MS } from '@secagg/schema/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { suggestAddModel } from '../../src/conditions/name-conditions';
 import { checkNames } from '../../src/monitoring/name-problems';
 import { findUnlistedModels } from '../../src/worker/account/unlisted-models';

@@ -4,8 +4,8 @@ import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { atRest } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
-import { toStartupFault } from '@secagg/host';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import { toStartupFault } from '@secagg/host/faults';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -2,7 +2,7 @@
 import { eventually } from '@secagg/test-support/wait';
 import { type RouterNodeClient } from '@secagg/client';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound } from '@secagg/protocol/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../support/fleet';
 import { TestNode } from '../support/test-node';

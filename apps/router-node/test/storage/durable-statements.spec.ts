@@ -7,19 +7,20 @@
 import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createStoreKey } from '@secagg/host';
-import { contribute, LocalFleet, roundKey, roundOf, type RoundPlan, startEpoch } from '@secagg/protocol/internal';
+import { createStoreKey } from '@secagg/host/identity-file';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { contribute } from '@secagg/protocol/internal/core/router/contribute';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type MemberIndex, type RandomBytes, type Work } from '@secagg/schema';
-import {
-  answerBodyMessage,
-  DAY_MS,
-  defaultFields,
-  epochCertificateMessage,
-  layoutDimension,
-  memberViewsMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { answerBodyMessage, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { random, unsafeSeededRandom } from '@secagg/test-support/random';
 import { pino } from 'pino';

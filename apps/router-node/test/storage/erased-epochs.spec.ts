@@ -1,8 +1,10 @@
 /** Tests that the secrets of a finished epoch remain neither in a member's files nor in its memory. */
 import { atRest } from '@secagg/crypto';
-import { openViews, roundOf } from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { openViews } from '@secagg/protocol/internal/core/member/check-views';
 import { type MemberIndex } from '@secagg/schema';
-import { decodeCanonical, memberViewsMessage } from '@secagg/schema/internal';
+import { decodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { memberViewsMessage } from '@secagg/schema/internal/messages/round';
 import { canReadMemory, findInMemory } from '@secagg/testbed/process-memory';
 import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';

@@ -1,7 +1,9 @@
 /** Tests that a member wipes a round's seeds if it abandons the round's seat for newer seats. */
-import { type OpenedViews } from '@secagg/protocol/internal';
+import { type OpenedViews } from '@secagg/protocol/internal/core/member/check-views';
 import { type Work } from '@secagg/schema';
-import { HOUR_MS, seatMessage, type WorkItem, workMessage } from '@secagg/schema/internal';
+import { seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { isWiped } from '@secagg/test-support/memory';
 import { plan } from '../../../../libs/protocol/test/support/scenario';
 import { OpenedRounds } from '../../src/committee/opened-rounds';

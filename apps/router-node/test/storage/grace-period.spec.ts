@@ -1,6 +1,7 @@
 /** Tests when the grace period of a replaced epoch starts. The member uses its real store, and the test sets its clock. */
-import { createStoreKey } from '@secagg/host';
-import { type LocalFleet, type MemberEvent } from '@secagg/protocol/internal';
+import { createStoreKey } from '@secagg/host/identity-file';
+import { type MemberEvent } from '@secagg/protocol/internal/core/member/state';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type EpochCertificate } from '@secagg/schema';
 import { pino } from 'pino';
 import { nextDocuments } from '../../../../libs/protocol/test/support/rosters';

@@ -2,7 +2,7 @@
  * Kills nodes at every step of a charge, its correction and its release. A node must never be charged less than it
  * sent, or twice for one round.
  */
-import { roundCost, worstCaseRho } from '@secagg/protocol/internal';
+import { roundCost, worstCaseRho } from '@secagg/protocol/internal/core/round/privacy';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { createStoreKey } from '@secagg/host';
+import { createStoreKey } from '@secagg/host/identity-file';
 import { openCommitteeStore } from '../../src/store/committee/committee-store';
 import { openRouterStore } from '../../src/store/router/router-store';
 import expected from './legacy-databases/expected.json';

@@ -1,8 +1,8 @@
 /** Tests that a node cannot renew its privacy budget by losing its data, and that it reports the loss. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type RouterNodeStatus } from '@secagg/client';
-import { getLedgerMarkerPath, writeLedgerMarker } from '@secagg/host';
-import { fleetDocumentsMessage } from '@secagg/schema/internal';
+import { getLedgerMarkerPath, writeLedgerMarker } from '@secagg/host/ledger-marker';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
 import { useTestNode } from '../support/use-test-node';
 
 const node = useTestNode();

@@ -1,6 +1,6 @@
 /** Checks a node's ledger, account and advice after a rollback, and with a second copy. */
 import { cpSync, rmSync } from 'node:fs';
-import { type Due } from '@secagg/coordinator-api';
+import { type Due } from '@secagg/coordinator-api/coordinator/replies';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

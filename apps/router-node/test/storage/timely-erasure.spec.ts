@@ -1,9 +1,9 @@
 /** Tests that a member erases an epoch's secrets on time, whatever the coordinator and the disk do. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { Database } from '@secagg/journal/sqlite';
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { isWiped } from '@secagg/test-support/memory';
 import { GRACE_MS, SlowMember } from '../support/slow-member';
 import { storedSecret } from '../support/stored-secret';

@@ -1,9 +1,9 @@
-import { takeStoreKey } from '@secagg/host';
+import { takeStoreKey } from '@secagg/host/identity-file';
 import { isWiped } from '@secagg/test-support/memory';
 import { useTestNode } from '../support/use-test-node';
 
-jest.mock('@secagg/host', () => {
-  const actual = jest.requireActual<{ takeStoreKey: typeof takeStoreKey }>('@secagg/host');
+jest.mock('@secagg/host/identity-file', () => {
+  const actual = jest.requireActual<{ takeStoreKey: typeof takeStoreKey }>('@secagg/host/identity-file');
   return { ...actual, takeStoreKey: jest.fn(actual.takeStoreKey) };
 });
 const isStoreKeyWiped = (): boolean => isWiped(jest.mocked(takeStoreKey).mock.results.at(-1)!.value.bytes);

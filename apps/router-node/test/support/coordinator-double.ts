@@ -6,37 +6,28 @@ import { createHash } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  announceRound,
-  attestedOutcome,
-  clusterPolicy,
-  type CoordinatorTimings,
-  decidedList,
-  getPeriodMinimum,
-  inclusionProof,
-  LocalCoordinator,
-  proofOfRound,
-  roundKey,
-  type RoundPlan,
-  type RoundState,
-  startEpoch,
-  takeFreshness,
-  tickRound,
-} from '@secagg/protocol/internal';
+import { proofOfRound } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { decidedList, inclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { announceRound, type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { tickRound } from '@secagg/protocol/internal/core/coordinator/decide-round';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { attestedOutcome } from '@secagg/protocol/internal/core/coordinator/open-sums';
+import { type CoordinatorTimings, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { clusterPolicy } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { getPeriodMinimum } from '@secagg/protocol/internal/core/round/periods';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { LocalCoordinator } from '@secagg/protocol/internal/local/local-coordinator';
 import { type MemberIndex, type PartyId, SecaggError } from '@secagg/schema';
-import {
-  decisionProofMessage,
-  defaultFields,
-  epochSignatureMessage,
-  fleetDocumentsMessage,
-  freshnessProofMessage,
-  inclusionProofMessage,
-  problems,
-  roundStatusMessage,
-  signedMessage,
-  voteMessage,
-  workMessage,
-} from '@secagg/schema/internal';
+import { epochSignatureMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { voteMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage, inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { roundStatusMessage, workMessage } from '@secagg/schema/internal/messages/work';
+import { problems } from '@secagg/schema/internal/problems';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, type RoundNode, releaseSlots, waitUntilPrepared } from '@secagg/testbed/held-round';

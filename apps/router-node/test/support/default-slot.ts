@@ -1,5 +1,5 @@
 import { type RoundConfig } from '@secagg/schema';
-import { ROWS_PER_NODE } from '@secagg/schema/internal';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
 import { preparationMs } from '../../src/rounds/slot';
 
 /** Returns the time that a node allows for preparation if it joined a fleet with `--owners`. */

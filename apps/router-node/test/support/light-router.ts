@@ -4,18 +4,17 @@
  */
 import { randomBytes } from 'node:crypto';
 import { CoordinatorClient } from '@secagg/client';
-import {
-  askToEnrol,
-  buildContribution,
-  countDecided,
-  type Identity,
-  signRead,
-  type VerifiedRound,
-  verifyAttestedOutcome,
-  verifyInclusionProof,
-} from '@secagg/protocol/internal';
+import { verifyAttestedOutcome } from '@secagg/protocol/internal/accountability/proofs/attested-outcome';
+import { verifyInclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { askToEnrol } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { countDecided } from '@secagg/protocol/internal/core/round/attestation-time';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId, type RewardObservation } from '@secagg/schema';
-import { accumulate, roundConfigMessage } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { assertSecaggError, CoordinatorContact, isTransient } from '../../src/connection/coordinator-contact';
 import { isReportedFinished, pollRoundStatus } from '../../src/fleet/unsigned-responses';
 import { OutcomeWait, type WaitParts } from '../../src/rounds/outcome-wait';

@@ -1,7 +1,7 @@
 /** Reads a stopped node's statistics of its own requests, by key. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createStoreKey } from '@secagg/host';
+import { createStoreKey } from '@secagg/host/identity-file';
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
 import { openRoutingTables, type RoutingTables } from './routing-tables';
 

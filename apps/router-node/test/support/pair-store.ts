@@ -1,6 +1,7 @@
 /** Runs a node's intake, store and selection under signed pairs, with draws that the test chooses. */
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { listSignedKeys, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
 import { type SampleLimits } from '../../src/store/observations/sample/sample-limits';
 import { chooseData } from '../../src/worker/rounds/choose-data';

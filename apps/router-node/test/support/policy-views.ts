@@ -1,6 +1,8 @@
 /** Builds views with only the fields that the declarations of the policy's terms read. */
-import { type FleetView } from '@secagg/protocol/internal';
-import { clusterHash, createSignedLayout, DAY_MS } from '@secagg/schema/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 export const CLUSTER = clusterHash.parse('1'.repeat(16));
 

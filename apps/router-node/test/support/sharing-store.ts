@@ -6,9 +6,13 @@ import { openSharing, type SharingCounts, type SharingSummary } from '@secagg/no
 import { type LoggedCall, openComparison } from '@secagg/node-comparison/worker';
 import { type StoreEvent } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
-import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { LocalFleet, type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
 import { random } from '@secagg/test-support/random';
-import { buildWatchKeys, createSignedLayout, getKeyFields, type SignedLayout } from '@secagg/schema/internal';
+import { getKeyFields } from '@secagg/schema/internal/layout/fields';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { type ObservationStore, openObservationStore } from '../../src/worker/observation-store';

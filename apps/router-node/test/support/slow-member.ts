@@ -9,16 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type CallOptions, type WorkReply } from '@secagg/client';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { createStoreKey, loops, type Part } from '@secagg/host';
-import {
-  type LocalCoordinator,
-  type LocalFleet,
-  type LocalMember,
-  roundKey,
-  startEpoch,
-} from '@secagg/protocol/internal';
+import { createStoreKey } from '@secagg/host/identity-file';
+import { loops, type Part } from '@secagg/host/parts';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { type LocalCoordinator } from '@secagg/protocol/internal/local/local-coordinator';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { type LocalMember } from '@secagg/protocol/internal/local/local-member';
 import {
   type AnswerBody,
   type EpochSignature,
@@ -27,7 +26,9 @@ import {
   transcriptMessage,
   type Vote,
 } from '@secagg/schema';
-import { answerBodyMessage, HOUR_MS, memberViewsMessage, workMessage } from '@secagg/schema/internal';
+import { answerBodyMessage, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { workMessage } from '@secagg/schema/internal/messages/work';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
-import { readStoreKey, systemRandom } from '@secagg/host';
-import { CARRIED_VALUES, type RetainedTotals } from '@secagg/schema/internal';
+import { readStoreKey, systemRandom } from '@secagg/host/identity-file';
+import { type RetainedTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { CARRIED_VALUES } from '@secagg/schema/internal/layout/spans';
 import { Database } from '@secagg/journal/sqlite';
 import { observationMigrations } from '../../src/store/observations/observation-migrations';
 import { openRowSeal } from '../../src/store/observations/rows/row-seal';

@@ -1,7 +1,9 @@
 /** Builds the sums of rounds with one model–task pair, with the real encoder but without the protocol. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, type PoolableRound } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 export const KEY = 'm:general';
 export const PAIRS = { models: ['m'], maxRequests: 100_000 };

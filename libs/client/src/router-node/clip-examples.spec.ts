@@ -1,4 +1,9 @@
-import { createVectorLayout, decodeVector, encodeVector, getVectorSensitivity } from '@secagg/schema/internal';
+import {
+  createVectorLayout,
+  decodeVector,
+  encodeVector,
+  getVectorSensitivity,
+} from '@secagg/schema/internal/layout/vector';
 import * as fc from 'fast-check';
 import { sumClippedExamples } from './clip-examples';
 

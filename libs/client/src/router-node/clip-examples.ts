@@ -1,6 +1,8 @@
 /** Per-example clipping for the privacy unit `example` (Abadi et al. 2016, algorithm 1). */
 import { SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
-import { checkIterable, checkOptions, measureVector, parseGradient } from '@secagg/schema/internal';
+import { checkIterable } from '@secagg/schema/internal/bytes';
+import { measureVector, parseGradient } from '@secagg/schema/internal/layout/vector';
+import { checkOptions } from '@secagg/schema/internal/options';
 
 /**
  * Scales each example's gradient down to the L2 bound and returns their sum. Submit the sum with the same bound as

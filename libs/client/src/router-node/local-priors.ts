@@ -1,10 +1,12 @@
 /** In-process ranking for gateways. Priors are fetched when they change, so ranking needs no HTTP request. */
 import { randomBytes } from 'node:crypto';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { indexPriors, type PriorIndex, type PriorsPack, type RankAnswer } from '@secagg/priors';
 import { type RouteRequest, routeRequestSchema } from '@secagg/routing';
-import { matchCandidateNames, scoreCandidates } from '@secagg/routing/internal';
-import { checkAbortSignal, checkObject, createTypeError, joinKey } from '@secagg/schema/internal';
+import { matchCandidateNames } from '@secagg/routing/internal/decide/candidate-names';
+import { scoreCandidates } from '@secagg/routing/internal/score/scoring';
+import { checkAbortSignal, checkObject, createTypeError } from '@secagg/schema/internal/bytes';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type RouterNodeClient } from './router-node-client';
 
 /** Long-poll duration. Many proxies time out requests after 30 seconds. */

@@ -1,6 +1,10 @@
 /** Signs the requests that a node accepts only from its owner. */
 import { SecaggError } from '@secagg/schema';
-import { encodeOwnerRequest, OWNER_PROOF_HEADER, type OwnerRequest } from '@secagg/schema/internal';
+import {
+  encodeOwnerRequest,
+  OWNER_PROOF_HEADER,
+  type OwnerRequest,
+} from '@secagg/schema/internal/messages/owner-proof';
 
 /** Proves access to a node's identity key. */
 export interface NodeOwner {

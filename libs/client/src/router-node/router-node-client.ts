@@ -1,39 +1,21 @@
 /** Typed client for the HTTP API of a node, which a gateway calls on its own machine. */
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  checkCall,
-  type FleetRegressions,
-  fleetRegressionsSchema,
-  ifFound,
-  json,
-  MAX_JSON_BYTES,
-  parseJson,
-  PartyClient,
-  type PublishedSignal,
-  publishedSignalSchema,
-  type Request,
-  type SignalReceipt,
-  signalReceiptSchema,
-  type TransportOptions,
-} from '@secagg/coordinator-api';
+import { CALL_OPTIONS, checkCall } from '@secagg/coordinator-api/http/options';
+import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '@secagg/coordinator-api/http/service-client';
+import { type CallOptions, type Request, type TransportOptions } from '@secagg/coordinator-api/http/transport';
+import { type PublishedSignal, publishedSignalSchema } from '@secagg/coordinator-api/published-signal';
+import { type FleetRegressions, fleetRegressionsSchema } from '@secagg/coordinator-api/regressions';
+import { type SignalReceipt, signalReceiptSchema } from '@secagg/coordinator-api/signal-status';
 import { type PriorsPack } from '@secagg/priors';
-import { priorsPackSchema } from '@secagg/priors/internal';
+import { priorsPackSchema } from '@secagg/priors/internal/pack';
 import { type UsagePeriod, type UsageReport } from '@secagg/routing';
-import { usageReportSchema } from '@secagg/routing/internal';
+import { usageReportSchema } from '@secagg/routing/internal/report/usage-schemas';
 import { type RequestSignal, type RewardObservation, SecaggError, type VectorValues } from '@secagg/schema';
-import {
-  checkBytes,
-  decisionProofMessage,
-  type IngestAnswer,
-  ingestAnswerSchema,
-  MAX_VECTOR_LENGTH,
-  type OptionList,
-  parseVector,
-  receiptEvidenceMessage,
-  vectorFromBytes,
-  vectorToBytes,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { type IngestAnswer, ingestAnswerSchema } from '@secagg/schema/internal/ingest-answer';
+import { MAX_VECTOR_LENGTH, parseVector, vectorFromBytes, vectorToBytes } from '@secagg/schema/internal/layout/vector';
+import { receiptEvidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { type OptionList } from '@secagg/schema/internal/options';
 import { type NodeOwner, sendAsOwner } from './owner-requests';
 import {
   type AcceptedDecision,

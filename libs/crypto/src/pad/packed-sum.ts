@@ -1,4 +1,4 @@
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import { padKernel } from '../kernel';
 import { type CiphertextSum } from '../suites/vector-cipher';
 import { checkPacked, packedLength, WordSum } from './words';

@@ -1,5 +1,5 @@
 import { SecaggError, type SubsetMask } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import { type VectorCipher } from '../suites/vector-cipher';
 import { PackedSum } from './packed-sum';
 import { checkPacked, packedLength, WordSum } from './words';

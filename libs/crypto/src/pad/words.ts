@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { checkByteList, checkBytes } from '@secagg/schema/internal';
+import { checkByteList, checkBytes } from '@secagg/schema/internal/bytes';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from './keystream';
 import { checkLength } from '../check-length';

@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
-import { checkBytes, drawBytes } from '@secagg/schema/internal';
+import { checkBytes, drawBytes } from '@secagg/schema/internal/bytes';
 import { checkIntegers } from '../pad/words';
 import { MAX_SAMPLE, rlweParameters, type RlweShape, type RlweSuiteName } from './parameters';
 import { getRing } from './ring';

@@ -1,6 +1,6 @@
 import { type CipherGCMTypes, createCipheriv, createDecipheriv } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkArray, checkBytes, checkObject, createTypeError, drawBytes } from '@secagg/schema/internal';
+import { checkArray, checkBytes, checkObject, createTypeError, drawBytes } from '@secagg/schema/internal/bytes';
 import { boundedCache } from '../bounded-cache';
 import { copySecret, wipe } from '../wipe';
 import { type Encapsulated, type Kem, type KemOpener, type KemRecipient } from './kem';

@@ -1,5 +1,5 @@
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkByteList } from '@secagg/schema/internal';
+import { checkByteList } from '@secagg/schema/internal/bytes';
 
 /**
  * UNSAFE: use only for test vectors. Returns a fake random source that replays the given byte strings in order, so that

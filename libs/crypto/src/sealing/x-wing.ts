@@ -1,7 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
 import { SecaggError } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import { type Kem, type KemOpener, type KemRecipient } from './kem';
 import { hasSmallOrder, x25519Ephemeral, x25519Length, x25519Point, type X25519Secret, x25519Secret } from './x25519';
 import { checkLength } from '../check-length';

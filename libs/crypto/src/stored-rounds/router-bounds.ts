@@ -1,6 +1,7 @@
 /** The numeric limits of a stored round with limits per router (docs/design/annex.md, "Checks with limits per router"). */
 import { type FieldSpec } from '@secagg/schema';
-import { CONTINUOUS_MEASURES, countsLatencies, fieldListProblem, fieldMagnitude } from '@secagg/schema/internal';
+import { countsLatencies, fieldListProblem, fieldMagnitude } from '@secagg/schema/internal/layout/fields';
+import { CONTINUOUS_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type InputTerms, noiseBounds, type VectorBounds } from '../verified-inputs/bounds';
 import { ceilSqrt } from '../verified-inputs/ceil-sqrt';
 import { OVERSHOOT } from '../verified-inputs/circuit';

@@ -5,7 +5,7 @@
  * the offsets.
  */
 import { type FieldSpec } from '@secagg/schema';
-import { DENOMINATOR } from '@secagg/schema/internal';
+import { DENOMINATOR } from '@secagg/schema/internal/layout/fields';
 import { type InputTerms } from '../verified-inputs/bounds';
 import {
   type Circuit,

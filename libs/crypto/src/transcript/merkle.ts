@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { SecaggError } from '@secagg/schema';
-import { checkByteList, checkBytes } from '@secagg/schema/internal';
+import { checkByteList, checkBytes } from '@secagg/schema/internal/bytes';
 import { sha256 } from './hashing';
 
 /**

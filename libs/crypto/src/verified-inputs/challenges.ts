@@ -5,7 +5,7 @@
  * "Fiat-Shamir Transformation of Multi-Round Interactive Proofs", TCC 2022). That is why challenges come from the
  * extension field and cover all earlier parts.
  */
-import { checkBytes, checkByteList } from '@secagg/schema/internal';
+import { checkBytes, checkByteList } from '@secagg/schema/internal/bytes';
 import { type Address } from '../kernel';
 import { domainHash } from '../transcript/hashing';
 import { ELEMENT, type Field, MODULUS, WORD_BYTES } from './field';

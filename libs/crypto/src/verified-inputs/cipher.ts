@@ -13,7 +13,7 @@
  * applied separately to the sum of the ciphertexts and to the sum of the keystreams.
  */
 import { SecaggError } from '@secagg/schema';
-import { checkByteList } from '@secagg/schema/internal';
+import { checkByteList } from '@secagg/schema/internal/bytes';
 import { type Address } from '../kernel';
 import { pack } from '../pad/words';
 import { type CiphertextSum, type KeystreamSum, type VectorCipher } from '../suites/vector-cipher';

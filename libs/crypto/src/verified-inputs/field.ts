@@ -5,7 +5,7 @@
  * Functions that return an address allocate it, so call them inside `scoped`.
  */
 import { SecaggError } from '@secagg/schema';
-import { drawBytes } from '@secagg/schema/internal';
+import { drawBytes } from '@secagg/schema/internal/bytes';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from '../pad/keystream';
 import { checkLength } from '../check-length';

@@ -6,16 +6,10 @@
  * NeurIPS 2020), so the tail of a combination of independent samples grows with the norm of its coefficients.
  */
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import {
-  DENOMINATOR,
-  findHistogram,
-  getDenominator,
-  getKeyFields,
-  getPairLimit,
-  getScoreLimit,
-  isWatchKey,
-  separatesComparisons,
-} from '@secagg/schema/internal';
+import { DENOMINATOR, getDenominator, getKeyFields, separatesComparisons } from '@secagg/schema/internal/layout/fields';
+import { findHistogram } from '@secagg/schema/internal/layout/histogram';
+import { getPairLimit, getScoreLimit } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT, type Terms } from './circuit';
 

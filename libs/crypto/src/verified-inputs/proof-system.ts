@@ -10,7 +10,7 @@
  * (draft-irtf-cfrg-vdaf). This particular construction has had no outside review.
  */
 import { type InputProof, type MemberIndex, type RandomBytes, SecaggError, type SubsetMask } from '@secagg/schema';
-import { checkBytes, checkByteList } from '@secagg/schema/internal';
+import { checkBytes, checkByteList } from '@secagg/schema/internal/bytes';
 import { type RouterPad } from '../pad/keystream';
 import { holds } from '../replication/committee';
 import { type Seeds } from '../replication/seeds';

@@ -1,6 +1,6 @@
 /** Converts a router's vector and noise to the digits that it proves a statement about. */
 import { SecaggError } from '@secagg/schema';
-import { findScoreLimit } from '@secagg/schema/internal';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
 import { type Circuit } from './circuit';
 import { assignPairValues, type PairStatement } from './pair-statement';
 

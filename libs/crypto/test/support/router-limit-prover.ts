@@ -3,7 +3,7 @@
  * verifier of stored rounds, and the parts of the proof system that only this statement uses.
  */
 import { type FieldSpec, SecaggError } from '@secagg/schema';
-import { fieldMagnitude } from '@secagg/schema/internal';
+import { fieldMagnitude } from '@secagg/schema/internal/layout/fields';
 import { buildStatement, type Statement } from '../../src/stored-rounds/router-statement';
 import { hasSignedPairs, type InputTerms, noiseBounds } from '../../src/verified-inputs/bounds';
 import { evaluate } from '../../src/verified-inputs/circuit';

@@ -3,25 +3,22 @@
  * members see. zero-knowledge.spec.ts states the argument and its assumptions.
  */
 import { type MemberIndex, type RandomBytes, type SubsetMask } from '@secagg/schema';
+import { padContext } from '../../src/pad/keystream';
+import { holds } from '../../src/replication/committee';
+import { boxPlaintext, commitmentList, drawSeeds, type Seeds } from '../../src/replication/seeds';
+import { domainHash } from '../../src/transcript/hashing';
+import { hasSignedPairs, type InputTerms } from '../../src/verified-inputs/bounds';
 import {
-  boxPlaintext,
-  commitmentList,
   type ContributionContext,
-  domainHash,
-  drawSeeds,
-  holds,
   InputProofs,
-  type InputTerms,
-  padContext,
   proofBinding,
-  type Seeds,
-  verifiedWordBits,
-} from '../../src/internal';
+  type ProofCommittee,
+  type ProvenCiphertext,
+} from '../../src/verified-inputs/proof-system';
+import { verifiedWordBits } from '../../src/verified-inputs/terms';
 import { type Address } from '../../src/kernel';
-import { hasSignedPairs } from '../../src/verified-inputs/bounds';
 import { Field, WORD_BYTES } from '../../src/verified-inputs/field';
 import { buildPairStatement, type PairStatement } from '../../src/verified-inputs/pair-statement';
-import { type ProofCommittee, type ProvenCiphertext } from '../../src/verified-inputs/proof-system';
 import { getShape, type Shape } from '../../src/verified-inputs/shape';
 import { buildStatement, type Statement } from '../../src/stored-rounds/router-statement';
 import { RouterLimitProofs } from '../support/router-limit-prover';

@@ -1,8 +1,16 @@
 /** An honest router is never excluded, whatever the cluster's fields are. */
 import * as fc from 'fast-check';
-import { defaultFields, fieldMagnitude, QUALITY_FIELD_OPTIONS, type FieldOptions } from '@secagg/schema/internal';
-import { InputProofs, type InputTerms, unpack, verifiedRequestNorm, verifiedWordBits } from '../../src/internal';
-import { noiseBounds } from '../../src/verified-inputs/bounds';
+import { fieldMagnitude } from '@secagg/schema/internal/layout/fields';
+import {
+  defaultFields,
+  QUALITY_FIELD_OPTIONS,
+  type FieldOptions,
+} from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { unpack } from '../../src/pad/words';
+import { verifiedRequestNorm } from '../../src/stored-rounds/router-bounds';
+import { type InputTerms, noiseBounds } from '../../src/verified-inputs/bounds';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
+import { verifiedWordBits } from '../../src/verified-inputs/terms';
 import { coarsenFields, createProver } from '../support/router-limit-prover';
 import { committee, context, createTerms, createVector, seededRandom, seeds } from './fixture';
 

@@ -1,15 +1,14 @@
 /** A small statement with every kind of field, and a router that proves it. */
 import { createHash } from 'node:crypto';
 import { type RandomBytes, type RewardObservation } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
-import {
-  type ContributionContext,
-  drawSeeds,
-  type InputTerms,
-  padContext,
-  pieces,
-  verifiedWordBits,
-} from '../../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { padContext } from '../../src/pad/keystream';
+import { pieces } from '../../src/replication/committee';
+import { drawSeeds } from '../../src/replication/seeds';
+import { type InputTerms } from '../../src/verified-inputs/bounds';
+import { type ContributionContext } from '../../src/verified-inputs/proof-system';
+import { verifiedWordBits } from '../../src/verified-inputs/terms';
 
 export const committee = { size: 3, pieces: pieces(3, 2) };
 

@@ -1,6 +1,6 @@
 /** Checks the worst cases in docs/design/verified-inputs.md, "Moving a median". */
-import { requestNorm } from '@secagg/schema/internal';
-import { InputProofs } from '../../src/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
 import { committee, context, seededRandom, seeds } from './fixture';
 import { createPairTerms } from './pair-fixture';
 

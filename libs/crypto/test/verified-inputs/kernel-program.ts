@@ -1,6 +1,6 @@
 /** Prints which arithmetic this process selects, and the digest of a fixed contribution. */
 import { hash } from 'node:crypto';
-import { InputProofs } from '../../src/internal';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
 import { padKernel } from '../../src/kernel';
 import { committee, context, seededRandom, seeds } from './fixture';
 import { createPairTerms } from './pair-fixture';

@@ -1,13 +1,13 @@
 /** An honest router can prove every vector that the encoders produce for signed pairs. */
 import * as fc from 'fast-check';
-import {
-  accumulate,
-  addTotals,
-  encodeAndReport,
-  findMaxRoundedEffect,
-  sumRequestSignal,
-} from '@secagg/schema/internal';
-import { InputProofs, type InputTerms, unpack, verifiedWordBits } from '../../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { findMaxRoundedEffect } from '@secagg/schema/internal/layout/encode-totals';
+import { encodeAndReport } from '@secagg/schema/internal/layout/signal-report';
+import { addTotals, sumRequestSignal } from '@secagg/schema/internal/signal/totals';
+import { unpack } from '../../src/pad/words';
+import { type InputTerms } from '../../src/verified-inputs/bounds';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
+import { verifiedWordBits } from '../../src/verified-inputs/terms';
 import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { buildWitness } from '../../src/verified-inputs/witness';
 import { committee, context, seededRandom, seeds } from './fixture';

@@ -1,13 +1,9 @@
 /** The terms of a round with signed pairs. */
 import { type RoundLayout } from '@secagg/schema';
-import {
-  buildSignedFields,
-  createSignedLayout,
-  type PairMinimum,
-  requestNorm,
-  sumPairLimits,
-} from '@secagg/schema/internal';
-import { type InputTerms } from '../../src/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PairMinimum, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { type InputTerms } from '../../src/verified-inputs/bounds';
 
 export const WATCHED = { model: '["m","n"]', task: 'secagg.watch' };
 

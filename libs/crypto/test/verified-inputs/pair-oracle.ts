@@ -2,7 +2,7 @@
  * The statement for a watched pair and a signed pair with the default fields or with speed, in BigInt. The coefficients
  * were derived from docs/design/verified-inputs.md.
  */
-import { type InputTerms } from '../../src/internal';
+import { type InputTerms } from '../../src/verified-inputs/bounds';
 
 /** Each combination is non-negative. The last field is the one that it bounds. */
 const SHARED: Record<string, bigint>[] = [

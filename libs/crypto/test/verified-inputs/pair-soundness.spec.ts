@@ -1,6 +1,7 @@
 /** The statement for signed pairs accepts only what an independent oracle accepts. */
-import { getKeyFields } from '@secagg/schema/internal';
-import { findTermsProblem, InputProofs, verifiedWordBits } from '../../src/internal';
+import { getKeyFields } from '@secagg/schema/internal/layout/fields';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
+import { findTermsProblem, verifiedWordBits } from '../../src/verified-inputs/terms';
 import { getPairTruncationProbability } from '../../src/verified-inputs/pair-ranges';
 import { assignPairValues, buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { buildWitness, toDigits } from '../../src/verified-inputs/witness';

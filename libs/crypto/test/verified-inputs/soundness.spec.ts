@@ -1,14 +1,11 @@
 import { type MemberIndex } from '@secagg/schema';
-import { defaultFields, requestNorm } from '@secagg/schema/internal';
-import {
-  findTermsProblem,
-  InputProofs,
-  offsetBounds,
-  piecesHeldBy,
-  unpack,
-  verifiedRequestNorm,
-  verifiedWordBits,
-} from '../../src/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { unpack } from '../../src/pad/words';
+import { piecesHeldBy } from '../../src/replication/committee';
+import { offsetBounds, verifiedRequestNorm } from '../../src/stored-rounds/router-bounds';
+import { InputProofs } from '../../src/verified-inputs/proof-system';
+import { findTermsProblem, verifiedWordBits } from '../../src/verified-inputs/terms';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
 import { getShape } from '../../src/verified-inputs/shape';
 import { buildStatement, type Statement } from '../../src/stored-rounds/router-statement';

@@ -18,8 +18,12 @@
  * boxes or sign messages, because those steps depend on the input only through values in the view (coalition.ts).
  */
 import { type RewardObservation } from '@secagg/schema';
-import { accumulate, SIGNED_MEASURES } from '@secagg/schema/internal';
-import { type InputTerms, pieces, unpack, verifiedWordBits } from '../../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { SIGNED_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { unpack } from '../../src/pad/words';
+import { pieces } from '../../src/replication/committee';
+import { type InputTerms } from '../../src/verified-inputs/bounds';
+import { verifiedWordBits } from '../../src/verified-inputs/terms';
 import { listParts } from '../../src/verified-inputs/challenges';
 import { Field, WORD_BYTES } from '../../src/verified-inputs/field';
 import { type ProvenCiphertext } from '../../src/verified-inputs/proof-system';

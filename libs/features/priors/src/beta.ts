@@ -5,7 +5,7 @@
  *     mean     = alpha / mass
  *     variance = mean (1 - mean) / (mass + 1)
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type Beta } from './prior';
 import { type Moments } from './special';
 

@@ -6,7 +6,11 @@
  * change how many others are counted. A shorter half-life or a median over rounds would lose precision even without an
  * outage.
  */
-import { clamp, DEFAULT_WITHHOLD_BELOW, HOUR_MS, splitKey, TOTALS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type NoisyRatio, type RoundEvidence } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 

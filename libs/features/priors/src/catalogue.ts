@@ -3,7 +3,8 @@
  * when the evidence changes.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { isClosed, TOTALS } from '@secagg/schema/internal';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { type Dips, findBriefDips } from './brief-dips';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { type FleetAgreement, weighFleet } from './fleet-weight';

@@ -1,5 +1,8 @@
 /** Replaces the rounds whose routers clipped a pair's latencies or costs with the lower bound that those rounds show. */
-import { clamp, findMeasureBound, isLowerBound, TOTALS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { findMeasureBound } from '@secagg/schema/internal/layout/fields';
+import { isLowerBound } from '@secagg/schema/internal/layout/mean-sums';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { groupBy } from './helpers';
 import { type HistogramMeasureName, type RangeEvidence, type ResolvedEvidence } from './histogram-evidence';
 import { MAX_COHORT_MASS, type WeightedCell } from './round-pooling';

@@ -5,7 +5,8 @@
  * that prediction with it (`posteriors.ts`), and describes the result.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { HOUR_MS, TOTALS } from '@secagg/schema/internal';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { capMass, fitBeta } from './beta';
 import { type Catalogue } from './catalogue';
 import {

@@ -3,7 +3,7 @@
  * "The weight of the fleet"). The fleet's evidence is capped, shifted to the level of the router's judge, and then
  * weighted by how well it predicts the router's own scores.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { sum } from './helpers';
 import { compareTasks } from './pooling-types';
 import {

@@ -1,5 +1,6 @@
 /** Separates the latency of successful requests from that of all requests, so that an estimate never mixes them. */
-import { omitsFailedLatencies, TOTALS } from '@secagg/schema/internal';
+import { omitsFailedLatencies } from '@secagg/schema/internal/layout/fields';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { NO_VALUES, type OwnStatistics, type RoundEvidence, type Summary } from './evidence';
 
 export const hasSuccessLatency = ({ source }: RoundEvidence): boolean =>

@@ -2,7 +2,7 @@
  * Computes published priors with version 1 of the model, so that packs from earlier releases can still be verified.
  * That version has no brief dips and no rare failures, and it estimates each pair's quality from its own scores only.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { capMass, fitBeta } from './beta';
 import { sumSuccesses } from './catalogue';
 import { type KeyEvidence, priorOf, selectCells } from './combine';

@@ -5,7 +5,9 @@
  * Adding noisy counts to a Beta distribution would ignore the noise, the delta method fails for small counts, and
  * Markov chain Monte Carlo is slow and non-deterministic.
  */
-import { clamp, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { findMeasureBound } from '@secagg/schema/internal/layout/fields';
+import { findHistogram, KNOTS } from '@secagg/schema/internal/layout/histogram';
 import { fitBeta } from './beta';
 import { resolveClipping } from './clipped-evidence';
 import { type NoisyRatio, type Summary } from './evidence';

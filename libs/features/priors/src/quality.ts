@@ -4,7 +4,8 @@
  * As for success rates, each pair's evidence is reduced to a mean and a precision, and the random-effects model of
  * `random-effects/model.ts` is fitted to them. Each prediction becomes the Beta prior for the pair's own scores.
  */
-import { clamp, DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
 import { computeBetaMass, createBeta } from './beta';
 import { type NoisyRatio } from './evidence';
 import { compareTasks } from './pooling-types';

@@ -5,7 +5,7 @@
  * a Beta distribution that wide has most of its weight within 0.0001 of 1. This module fits the same model again, to
  * the failure rates of the reliable pairs, with standard deviations in proportion to their average failure rate.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { computeBetaMass } from './beta';
 import { sum } from './helpers';
 import { compareTasks, type FromOthers, type PairSums } from './pooling-types';

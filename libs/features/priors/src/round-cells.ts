@@ -3,16 +3,10 @@
  * noisy sums or as its published result. Both are converted to noisy ratios, without the router's own requests.
  */
 import { type KeyDetails, type RoundLayout, type Withheld } from '@secagg/schema';
-import {
-  type ClippedCount,
-  createMeanReader,
-  DEFAULT_WITHHOLD_BELOW,
-  isClosed,
-  isMeasureClosed,
-  isPlaceholder,
-  keyIndex,
-  type MeanSums,
-} from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW, isPlaceholder } from '@secagg/schema/internal/layout/decode';
+import { keyIndex } from '@secagg/schema/internal/layout/layout';
+import { type ClippedCount, createMeanReader, type MeanSums } from '@secagg/schema/internal/layout/mean-sums';
+import { isClosed, isMeasureClosed } from '@secagg/schema/internal/layout/presence';
 import {
   type CellEvidence,
   type Measure,

@@ -5,7 +5,8 @@
  * equals the likelihood of one weighted sum. Weighting a log-likelihood by its age is a power prior (Ibrahim and Chen,
  * Statistical Science 15, 2000).
  */
-import { DEFAULT_WITHHOLD_BELOW, TOTALS } from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { type CellEvidence, type Measure, type NoisyRatio, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type RoundWeight } from './round-weights';

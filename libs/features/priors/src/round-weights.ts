@@ -4,7 +4,10 @@
  * Every round has noise, however few requests it contains, so adding an idle round to a busy one would add only noise.
  * A round's weight depends on the average count of all its pairs, and is the same for each of them.
  */
-import { type CarriedValue, HOUR_MS, isClosed, TOTALS } from '@secagg/schema/internal';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ResultRound, type RoundEvidence, type SummedRound } from './evidence';
 import { sum } from './helpers';
 import { type PriorOptions } from './prior';

@@ -1,6 +1,7 @@
 /** Tests how evidence is pooled across rounds. The sums declare a noise variance but contain the exact true values. */
 import * as fc from 'fast-check';
-import { defaultFields, TOTALS } from '@secagg/schema/internal';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { priorOf, priorOptionsSchema } from '.';
 import { type CataloguedRound, publishedPriors } from './pack';
 

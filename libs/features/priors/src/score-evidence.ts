@@ -1,6 +1,10 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
 import { type RoundLayout } from '@secagg/schema';
-import { clamp, DEFAULT_WITHHOLD_BELOW, isMeasureClosed, keyIndex, TOTALS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { keyIndex } from '@secagg/schema/internal/layout/layout';
+import { isMeasureClosed } from '@secagg/schema/internal/layout/presence';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';

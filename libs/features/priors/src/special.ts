@@ -1,5 +1,5 @@
 /** Numerical helpers: the normal, beta and gamma distribution functions, log Gamma, and the moments of a density. */
-import { normalDensity } from '@secagg/schema/internal';
+import { normalDensity } from '@secagg/schema/internal/normal-quantile';
 
 const SQRT_2PI = Math.sqrt(2 * Math.PI);
 

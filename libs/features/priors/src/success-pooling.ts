@@ -5,7 +5,7 @@
  * 2. Fit the random-effects model of `random-effects/model.ts` to these estimates.
  * 3. Convert each prediction to a Beta distribution, which becomes the prior for the pair's own evidence.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { createBeta, computeBetaMass } from './beta';
 import { type FromOthers, groupPairIndices, type PairSums } from './pooling-types';
 import { type Beta } from './prior';

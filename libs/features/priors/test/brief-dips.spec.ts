@@ -1,9 +1,9 @@
 /** Tests the priors that a router with no traffic of its own derives from rounds that contain an outage. */
 import { type RoundLayout } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { indexPriors, priorOf, priorOptionsSchema, rank, rankRequestSchema, type RoundEvidence } from '../src';
-import { catalogueOf } from '../src/internal';
+import { catalogueOf } from '../src/catalogue';
 
 const options = priorOptionsSchema.parse(undefined);
 const TASKS = ['code', 'maths', 'writing'];

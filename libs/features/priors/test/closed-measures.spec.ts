@@ -1,6 +1,8 @@
 /** A measure that a round left encrypted adds no evidence, and the pair's other measures count as usual. */
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, locateGatedMeasures } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
 import { catalogueOf } from '../src/catalogue';
 import { listScoredRounds } from '../src/score-evidence';

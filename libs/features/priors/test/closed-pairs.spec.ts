@@ -1,8 +1,9 @@
 /** A round in which a pair was closed must count exactly like a round whose catalogue lacks the pair. */
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
-import { cellOf } from '../src/internal';
+import { cellOf } from '../src/combine';
 import { catalogueOf } from '../src/catalogue';
 
 const KEYS = ['a:general', 'b:general'];

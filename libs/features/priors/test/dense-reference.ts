@@ -2,7 +2,7 @@
  * A slow reference implementation of the prediction from other pairs, used to test the fast solver. It builds the full
  * covariance matrix for each combination of standard deviations, and explicitly leaves out each pair in turn.
  */
-import { normalDensity } from '@secagg/schema/internal';
+import { normalDensity } from '@secagg/schema/internal/normal-quantile';
 import { normalCdf } from '../src/special';
 import { type FromOthers, type PairSums } from '../src/pooling-types';
 

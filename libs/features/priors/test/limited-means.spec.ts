@@ -1,5 +1,7 @@
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, TOTALS } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
 import { catalogueOf } from '../src/catalogue';
 import { addStatistics, noOwnStatistics, type OwnBucket, statisticsOf } from '../src/evidence';

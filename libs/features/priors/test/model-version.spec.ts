@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { priorOptionsSchema } from '../src';
-import { differenceOf } from '../src/internal';
-import { publishedPriors } from '../src/pack';
+import { differenceOf, publishedPriors } from '../src/pack';
 import { createRounds, NOW_MS } from './version-1-rounds';
 
 /** The output of `publishedPriors` in the last release with version 1. Do not regenerate it. */

@@ -1,5 +1,6 @@
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import {
   addStatistics,
   indexPriors,
@@ -12,7 +13,8 @@ import {
   statisticsOf,
   toSemanticRouter,
 } from '../src';
-import { catalogueOf, summariseBeta } from '../src/internal';
+import { catalogueOf } from '../src/catalogue';
+import { summariseBeta } from '../src/combine';
 import { priorSchema } from '../src/prior';
 import { preferOwnEstimates } from '../src/own-estimates';
 

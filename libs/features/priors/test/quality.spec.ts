@@ -1,8 +1,7 @@
-import { QUALITY_FIELD_OPTIONS, defaultFields } from '@secagg/schema/internal';
+import { QUALITY_FIELD_OPTIONS, defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { indexPriors, priorOptionsSchema, rank, rankRequestSchema } from '../src';
-import { type CataloguedRound } from '../src/internal';
-import { publishedPriors } from '../src/pack';
+import { type CataloguedRound, publishedPriors } from '../src/pack';
 import { betaCdf } from '../src/special';
 import { HOUR_MS, NOW_MS } from './simulated-fleet';
 

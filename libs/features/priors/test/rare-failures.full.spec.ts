@@ -9,7 +9,7 @@ import {
   type RoundEvidence,
   type SummedRound,
 } from '../src';
-import { catalogueOf } from '../src/internal';
+import { catalogueOf } from '../src/catalogue';
 import { betaCdf } from '../src/special';
 import { layout, NOW_MS, SimulatedFleet } from './simulated-fleet';
 

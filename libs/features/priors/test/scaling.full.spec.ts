@@ -9,7 +9,7 @@ import { buildSync } from 'esbuild';
 /** Computes the priors of the given number of models at one task. */
 const PROGRAM = `
   import { noOwnStatistics, priorOf, priorOptionsSchema } from '../src';
-  import { catalogueOf } from '../src/internal';
+  import { catalogueOf } from '../src/catalogue';
 
   const nowMs = 1_750_000_000_000;
   const options = priorOptionsSchema.parse({});

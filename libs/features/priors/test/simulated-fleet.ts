@@ -1,6 +1,6 @@
 /** A simulated fleet with known true values, for the coverage tests. */
 import { type FieldName, type RoundLayout } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom } from '@secagg/test-support/random';
 import { noOwnStatistics, type OwnStatistics, type RoundEvidence } from '../src';
 

@@ -1,7 +1,7 @@
 /** Seeded rounds that have everything on which the model versions differ: scores, rare failures and a brief dip. */
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { type CataloguedRound } from '../src/internal';
+import { type CataloguedRound } from '../src/pack';
 
 export const NOW_MS = 1_750_000_000_000;
 const layout = { keys: ['a:t', 'a:u', 'b:t', 'b:u'], fields: defaultFields({ quality: true }) };

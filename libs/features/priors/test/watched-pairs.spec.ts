@@ -1,4 +1,4 @@
-import { buildWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { priorOptionsSchema } from '../src';
 import { publishedPriors } from '../src/pack';
 import { computePublishedPriors } from '../src/trial/published-priors';

@@ -1,7 +1,7 @@
 /** The routing pipeline: take a snapshot of the state, apply the rules to it, and commit the decision. */
 import { type PublishedPriors } from '@secagg/priors';
-import { drawTrial, SCORED_SHARE } from '@secagg/priors/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { drawTrial, SCORED_SHARE } from '@secagg/priors/internal/trial/draw';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
 import { SpendingCeiling } from './cost/ceiling';
 import { matchCandidateNames } from './decide/candidate-names';

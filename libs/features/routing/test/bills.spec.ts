@@ -1,6 +1,7 @@
 import { indexPriors, noOwnStatistics, priorOf, priorOptionsSchema } from '@secagg/priors';
 import { type RouteRequest, routeRequestSchema, RoutingPipeline } from '../src';
-import { type Bill, type BilledCall, BillLedger } from '../src/internal';
+import { BillLedger } from '../src/cost/bill-ledger';
+import { type Bill, type BilledCall } from '../src/cost/bills';
 
 const PRICE = { input_usd_per_token: 1e-6, output_usd_per_token: 0, cache_read_usd_per_token: 1e-7 };
 const MODELS = ['a', 'b', 'c'];

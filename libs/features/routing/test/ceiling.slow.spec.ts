@@ -1,8 +1,10 @@
 /** Tests the spending ceiling with the node's bill ledger, and checks it against the simulated providers' true bills. */
 import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
-import { computePublishedPriors, sampleNormal } from '@secagg/priors/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { type RouteRequest, routeRequestSchema, type RoutingOptions, RoutingPipeline, UsageLedger } from '../src';
-import { type BilledCall, BillLedger } from '../src/internal';
+import { BillLedger } from '../src/cost/bill-ledger';
+import { type BilledCall } from '../src/cost/bills';
 import { Gateway } from './gateway';
 
 /** The price in USD per million tokens, and the quality for the tasks `easy` and `hard`. */

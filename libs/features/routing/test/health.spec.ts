@@ -1,6 +1,6 @@
 import { indexPriors } from '@secagg/priors';
 import { type CallOutcome } from '../src';
-import { condenseOutcomes } from '../src/internal';
+import { condenseOutcomes } from '../src/health/outcomes';
 import { createPriors, Gateway } from './gateway';
 
 let gateway: Gateway;

@@ -1,4 +1,4 @@
-import { estimateListCosts } from '@secagg/priors/internal';
+import { estimateListCosts } from '@secagg/priors/internal/trial/list-costs';
 import * as fc from 'fast-check';
 import { estimateCosts } from '../src/cost/cost';
 

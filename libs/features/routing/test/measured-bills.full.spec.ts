@@ -1,8 +1,9 @@
 /** Compares the report and the ceiling with the true bills of providers whose list prices mislead. */
 import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/priors/internal';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { type RouteRequest, routeRequestSchema, UsageLedger } from '../src';
-import { type BilledCall, BillLedger } from '../src/internal';
+import { BillLedger } from '../src/cost/bill-ledger';
+import { type BilledCall } from '../src/cost/bills';
 import { Gateway } from './gateway';
 
 const OPTIONS = priorOptionsSchema.parse({});

@@ -1,4 +1,4 @@
-import { condenseOutcomes } from '../src/internal';
+import { condenseOutcomes } from '../src/health/outcomes';
 import { Gateway, LATENCY_MS } from './gateway';
 
 const MODELS = ['first', 'second', 'third'];

@@ -1,6 +1,8 @@
 /** Tests the savings report in the cases where it could most easily mislead. */
 import { type RouteRequest, routeRequestSchema, UsageLedger } from '../src';
-import { type BilledCall, BillLedger, usageReportSchema } from '../src/internal';
+import { BillLedger } from '../src/cost/bill-ledger';
+import { type BilledCall } from '../src/cost/bills';
+import { usageReportSchema } from '../src/report/usage-schemas';
 import { type Draw } from '../src/decide/exploration';
 
 const NOW = Date.parse('2031-03-10T23:59:59Z');

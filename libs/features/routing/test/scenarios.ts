@@ -1,9 +1,9 @@
 /** Seeded traffic that reaches every routing rule. */
 import { indexPriors, noOwnStatistics, type Prior, priorOf, priorOptionsSchema } from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/priors/internal';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { uniform } from '@secagg/test-support/random';
 import { type RouteRequest, routeRequestSchema, type RoutingOptions, RoutingPipeline } from '../src';
-import { BillLedger } from '../src/internal';
+import { BillLedger } from '../src/cost/bill-ledger';
 
 export interface Scenario {
   readonly options?: Partial<RoutingOptions>;

@@ -1,4 +1,4 @@
-import { sampleNormal } from '@secagg/priors/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
 import { type CallOutcome } from '../src';
 import { Gateway } from './gateway';
 

@@ -1,6 +1,6 @@
 /** Checks tools/studies/routing.md, "Reaction to outages", with seeded traffic of two calls per second. */
 import { indexPriors } from '@secagg/priors';
-import { sampleNormal } from '@secagg/priors/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
 import { createPriors, Gateway, LATENCY_MS } from './gateway';
 
 /** 0 means that neither requests nor reports name a caller. */

@@ -8,7 +8,7 @@ import {
   priorOptionsSchema,
   statisticsOf,
 } from '@secagg/priors';
-import { catalogueOf } from '@secagg/priors/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
 import { Gateway } from './gateway';
 
 const SUCCESS_RATES = { first: 0.99, second: 0.9, third: 0.85 };

@@ -1,7 +1,10 @@
 import { indexPriors, type Prior, priorOptionsSchema, type PublishedPriors, type RoundEvidence } from '@secagg/priors';
-import { computePublishedPriors, sampleNormal, tabulateTrial } from '@secagg/priors/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
+import { tabulateTrial } from '@secagg/priors/internal/trial/draw';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { uniform } from '@secagg/test-support/random';
-import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type RouteRequest, routeRequestSchema } from '../src';
 import { createPriors, Gateway } from './gateway';
 

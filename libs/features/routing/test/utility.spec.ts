@@ -1,5 +1,5 @@
 import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
-import { catalogueOf } from '@secagg/priors/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
 import { type RouteRequest } from '../src';
 import { Gateway } from './gateway';
 

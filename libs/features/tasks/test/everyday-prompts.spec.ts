@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findTask, type Task } from '../src';
-import { SAFE_TASKS } from '../src/internal';
+import { SAFE_TASKS } from '../src/find-task';
 import { weights } from '../src/weights.generated';
 
 const prompts = readFileSync(join(__dirname, 'everyday-prompts.jsonl'), 'utf8')

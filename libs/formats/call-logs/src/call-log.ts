@@ -1,6 +1,6 @@
 /** Opens a log, and selects the reader for its format. */
 import { resolve } from 'node:path';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type LogRules } from '@secagg/row-files';
 import { AccountBuilder, describeUncountedRows, type LogAccount, type LoggedCall } from './account';
 import { isHeader } from './column-finder';

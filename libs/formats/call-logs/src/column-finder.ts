@@ -1,8 +1,8 @@
 /** Finds the columns of each row, because the rows of a JSON file can have different keys. */
 import { asObject } from '@secagg/gateway-formats/json-values';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type FileRow, type HeaderCandidate } from '@secagg/row-files';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { quote } from './cell-errors';
 import {
   type ColumnMap,

@@ -1,5 +1,5 @@
 /** Decides which column of a table supplies each field of a call. */
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type HeaderCandidate } from '@secagg/row-files';
 import { quote } from './cell-errors';
 import { type DateOrder } from './times';

@@ -1,7 +1,7 @@
 /** Lists and opens the files of one router's log, which is a file or a directory. */
 import { closeSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { EmptyFileError, type FileRow, readRowBatches, type RowOptions, streamText } from '@secagg/row-files';
 import { quote } from './cell-errors';
 

@@ -7,7 +7,7 @@ import {
   type ReplayOutcome,
   type ReplayRejection,
 } from '@secagg/gateway-formats/log-replay';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type AccountBuilder } from './account';
 import { PART_LENGTH } from './export-splitter';
 import { startNodeThread } from './node-thread';

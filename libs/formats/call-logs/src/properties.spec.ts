@@ -1,6 +1,6 @@
 /** Writes random calls in random dialects. The reader must return the same calls, or name an ambiguity. */
 import { gzipSync } from 'node:zlib';
-import { taskSchema } from '@secagg/schema/internal';
+import { taskSchema } from '@secagg/schema/internal/signal/key';
 import * as fc from 'fast-check';
 import { collectCalls, readLog, withLog } from '../test/read-log';
 import { LogError } from '.';

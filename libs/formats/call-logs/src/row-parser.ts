@@ -1,7 +1,7 @@
 /** Converts the cells of a table's row to an observation, which the node's own schema then validates. */
 import { readHttpStatus } from '@secagg/gateway-formats/error-kinds';
 import { parseObservation, type RewardObservation } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { type LoggedCall } from './account';
 import { AmbiguousCellError, InvalidCellError, quote } from './cell-errors';
 import { type Columns, COST_FIELDS, type Field, LATENCY_FIELDS, TIME_FIELDS } from './columns';

@@ -1,8 +1,8 @@
 /** Reads a table of observations, in CSV or JSON. */
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type FileRow, type HeaderCandidate, type LogRules } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
-import { isWatchTask } from '@secagg/schema/internal';
+import { isWatchTask } from '@secagg/schema/internal/signal/watch-keys';
 import { type AccountBuilder, type LoggedCall } from './account';
 import { repairId, ROUNDED_IDS_NOTE } from './call-ids';
 import { AmbiguousCellError, InvalidCellError } from './cell-errors';

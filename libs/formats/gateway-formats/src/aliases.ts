@@ -1,6 +1,8 @@
 /** Validates and applies aliases, which map the gateway's model and task names to the fleet's names. */
 import { SecaggError, signalKey, splitSignalKey } from '@secagg/schema';
-import { describeFirstIssue, modelSchema, taskSchema, unlessRefused } from '@secagg/schema/internal';
+import { describeFirstIssue } from '@secagg/schema/internal/input';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { modelSchema, taskSchema } from '@secagg/schema/internal/signal/key';
 import * as z from 'zod';
 
 export const MAX_RULES = 1000;

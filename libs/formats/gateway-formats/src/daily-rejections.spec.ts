@@ -1,4 +1,4 @@
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { DailyRejections } from './daily-rejections';
 
 type Calls = readonly [successes: number, failures: number];

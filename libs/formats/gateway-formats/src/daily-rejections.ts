@@ -2,7 +2,7 @@
  * Detects the rejections that affect a round's values. It covers a day, which is the default period, so that a run of
  * valid reports does not hide them.
  */
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ModelOutcomes, OutcomeCounts } from './outcome-counts';
 import { MIN_REPORTS } from './recent-losses';
 

@@ -1,6 +1,7 @@
 /** Reads the calls that `secagg send` reports to `/v1/exported-calls`. */
 import { SecaggError } from '@secagg/schema';
-import { describeFirstIssue, GENERAL_TASK } from '@secagg/schema/internal';
+import { describeFirstIssue } from '@secagg/schema/internal/input';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import * as z from 'zod';
 import { type Aliases } from './aliases';
 import { exportedCall } from './exported-call-schema';

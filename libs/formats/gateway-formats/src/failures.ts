@@ -1,6 +1,6 @@
 /** Detects responses that no application could use, although the provider reported a success. */
 import { SecaggError } from '@secagg/schema';
-import { checkJsonStructure } from '@secagg/schema/internal';
+import { checkJsonStructure } from '@secagg/schema/internal/json-structure';
 import { asList, asNumber, asObject, asText, type JsonObject } from './fields';
 import { checkSyntax } from './json/json-syntax';
 import { findTrailingObject } from './json/trailing-object';

@@ -1,7 +1,7 @@
 /** Converts the fields of third-party reports to ids and rows. */
 import { createHash } from 'node:crypto';
 import { parseObservation, type RewardObservation } from '@secagg/schema';
-import { isSignalKey, joinKey } from '@secagg/schema/internal';
+import { isSignalKey, joinKey } from '@secagg/schema/internal/signal/key';
 import { asText } from './json-values';
 import { type Names } from './names';
 import { type CallTimes, type ReportedRow, type OptionalValue } from './rows';

@@ -1,5 +1,5 @@
 /** Builds the response to a batch, row by row. */
-import { type IngestAnswer } from '@secagg/schema/internal';
+import { type IngestAnswer } from '@secagg/schema/internal/ingest-answer';
 import { type IncomingRow, type ReportedRow, type RowOutcome, type SkipReason } from './rows';
 import { countValues, FieldCounts, listCounts, MAX_KEYS, type ValueBounds, type ValueNotes } from './value-counts';
 import { type SecaggError } from '@secagg/schema';

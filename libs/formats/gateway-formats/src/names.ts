@@ -1,5 +1,5 @@
 /** Maps model and task names to the fleet's names, and detects the task of requests that specify none. */
-import { joinKey } from '@secagg/schema/internal';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { findTask } from '@secagg/tasks';
 import { type Aliases } from './aliases';
 import { type FormatSettings } from './settings';

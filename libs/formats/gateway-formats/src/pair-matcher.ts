@@ -6,7 +6,11 @@
  * could delay a policy at all nodes but one, and so isolate that node's requests.
  */
 import { type RoundLayout, splitSignalKey } from '@secagg/schema';
-import { GENERAL_TASK, isWatchKey, joinKey, type SignedPairs, splitKey } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { foldName, parseModelId } from './normalise-name';
 
 const CACHED_KEYS = 10_000;

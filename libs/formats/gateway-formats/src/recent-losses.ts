@@ -1,5 +1,5 @@
 /** Detects that a node loses a large share of its recent reports. */
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 /** Reports by cause, such as `invalid: success`. */
 type Causes = ReadonlyMap<string, number>;

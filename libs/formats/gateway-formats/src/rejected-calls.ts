@@ -1,6 +1,6 @@
 /** Reads the model and the outcome of a report that was rejected, so that the status can show a distorted success rate. */
 import { SecaggError } from '@secagg/schema';
-import { modelSchema } from '@secagg/schema/internal';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
 import { type Aliases } from './aliases';
 import { asObject, asText, type JsonObject } from './fields';
 import { type CallResult } from './outcome-counts';

@@ -1,4 +1,4 @@
-import { type IngestAnswer } from '@secagg/schema/internal';
+import { type IngestAnswer } from '@secagg/schema/internal/ingest-answer';
 import { Reports, TaskCounts } from './report-counts';
 
 const answer = (change: Partial<IngestAnswer>): IngestAnswer => ({ accepted: 0, skipped: {}, rejected: [], ...change });

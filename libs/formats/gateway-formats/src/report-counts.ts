@@ -1,5 +1,5 @@
 /** Counts the outcomes of reported rows since start-up, for metrics and for plain-language notes to the operator. */
-import { type IngestAnswer } from '@secagg/schema/internal';
+import { type IngestAnswer } from '@secagg/schema/internal/ingest-answer';
 import { type TaskOrigin } from './names';
 import { type IngestSource, type RouterNodeMetrics } from '@secagg/metrics';
 import { type SecaggError } from '@secagg/schema';

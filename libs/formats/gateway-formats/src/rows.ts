@@ -1,6 +1,7 @@
 /** Defines the common row types that every ingest format is mapped to. */
 import { type RewardObservation, SecaggError } from '@secagg/schema';
-import { describeFirstIssue, missingFieldMessage, type TokenUsage, withoutNulls } from '@secagg/schema/internal';
+import { describeFirstIssue, missingFieldMessage, withoutNulls } from '@secagg/schema/internal/input';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import * as z from 'zod';
 import { type TaskOrigin } from './names';
 import { type Link, type RequestIds } from './request-ids';

@@ -1,7 +1,7 @@
 /** The node's settings that affect how reports are read. */
-import { taskSchema } from '@secagg/schema/internal';
+import { taskSchema } from '@secagg/schema/internal/signal/key';
 import { TASKS } from '@secagg/tasks';
-import { SAFE_TASKS } from '@secagg/tasks/internal';
+import { SAFE_TASKS } from '@secagg/tasks/internal/find-task';
 import * as z from 'zod';
 
 const attribute = z.string().min(1).max(256);

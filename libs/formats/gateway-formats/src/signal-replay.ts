@@ -1,12 +1,10 @@
 /** The messages with which `secagg check-source --signals` has the node's code replay a sample of signals. */
-import {
-  type DeclaredMeasures,
-  type SignalDeclarations,
-  type SignalLayout,
-  type SignalTotals,
-  type SignalWarning,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
+import { type SignalLayout } from '@secagg/schema/internal/layout/signal-tally';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type SignalDeclarations } from '@secagg/schema/internal/signal/declarations';
+import { type DeclaredMeasures } from '@secagg/schema/internal/signal/declared-measures';
+import { type SignalTotals } from '@secagg/schema/internal/signal/totals';
 
 export interface SignalReplayRequest {
   /** The JSON text of each signal and the time of its arrival, in ascending order. */

@@ -1,6 +1,7 @@
 /** Reconciles the token counts and the cost of a call, because reporters disagree on whether totals include their parts. */
 import { type RewardObservation } from '@secagg/schema';
-import { countOutputTokens, type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
+import { countOutputTokens } from '@secagg/schema/internal/signal/token-counts';
 import { asNumber, asObject, type JsonObject } from './json-values';
 import { type ReportedUsage } from './rows';
 

@@ -1,6 +1,9 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { BOUNDED_MEASURES, costPerToken, findMeasureBound, joinKey, toRecord } from '@secagg/schema/internal';
+import { findMeasureBound } from '@secagg/schema/internal/layout/fields';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { BOUNDED_MEASURES, toRecord } from '@secagg/schema/internal/signal/measures';
+import { costPerToken } from '@secagg/schema/internal/signal/request-values';
 import { type ModelOutcomes } from './outcome-counts';
 import { type OptionalValue } from './rows';
 

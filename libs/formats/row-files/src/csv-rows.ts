@@ -1,5 +1,5 @@
 /** Reads CSV as spreadsheets and scripts save it. */
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type HeaderCandidate, listHeaderCandidates, normaliseName } from './csv-header';
 import { type CsvRecord, RecordSplitter } from './csv-records';
 import { type FileRow, type LogRules, type RowParser } from './row';

@@ -1,7 +1,8 @@
 /** Reads JSON one row at a time. */
-import { InvalidValueError, MAX_FILE_DEPTH, quoteJsonKey } from '@secagg/host';
+import { MAX_FILE_DEPTH, quoteJsonKey } from '@secagg/host/settings/text-file';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type SecaggError } from '@secagg/schema';
-import { checkJsonStructure } from '@secagg/schema/internal';
+import { checkJsonStructure } from '@secagg/schema/internal/json-structure';
 import { LONG_DIGITS } from './json-scanner';
 import { describeSyntaxError, JsonSplitter, type JsonText, NOT_JSON } from './json-splitter';
 import { countLineBreaks, type FileRow, type LogRules, MAX_ROW_BYTES, parseChunks, type RowParser } from './row';

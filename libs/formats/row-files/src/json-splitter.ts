@@ -1,5 +1,6 @@
 /** Splits any sequence of JSON values into the texts of its rows, even if the whole file is one array on one line. */
-import { InvalidValueError, MAX_FILE_DEPTH } from '@secagg/host';
+import { MAX_FILE_DEPTH } from '@secagg/host/settings/text-file';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { findPageList } from './json-pages';
 import { ValueScanner } from './json-scanner';
 import { countLineBreaks, type FileRow, type LogRules, type RowParser } from './row';

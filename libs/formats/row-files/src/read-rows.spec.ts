@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import * as fc from 'fast-check';
 import { type CsvOptions } from './csv-rows';
 import { readJsonRows } from './json-rows';

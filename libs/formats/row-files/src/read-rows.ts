@@ -1,5 +1,5 @@
 /** Reads a file whose content decides whether it is CSV or JSON. */
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvOptions, CsvRowParser } from './csv-rows';
 import { createJsonParser } from './json-rows';
 import { type FileRow, MAX_ROW_BYTES, parseChunks } from './row';

@@ -1,8 +1,8 @@
 /** Decompresses and decodes a text file, one chunk at a time. */
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { InvalidValueError } from '@secagg/host';
-import { createTextDecoder } from '@secagg/schema/internal';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
+import { createTextDecoder } from '@secagg/schema/internal/text-encoding';
 import { explainBinaryFormat, SIGNATURE_BYTES } from './binary-formats';
 
 const GZIP_SIGNATURE = Buffer.from('1f8b', 'hex');

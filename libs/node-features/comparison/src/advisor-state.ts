@@ -2,7 +2,7 @@
  * The stored state of a node's comparisons, which contains no prompts or answers. The names of its fields are part of
  * the stored format.
  */
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { createLedger, type SpendingLedger } from './budget';
 import { type Evaluation, createEvaluation } from './evaluation';
 import { type Counts, scaleCounts } from './counts';

@@ -6,7 +6,7 @@
  * (`notice.ts`), and the search for a better model (`search.ts`). If traffic moves to a recommended model, it stays in
  * the evaluation of its former baseline, so that monitoring can advise switching back.
  */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import {
   type AdvisorState,
   ageState,

@@ -1,5 +1,5 @@
 /** Limits what a node's tests may cost: a share of the bill, with an advance, and a cap in dollars. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 /** The budget of this many days is available from the first day. */
 export const ADVANCE_DAYS = 28;

@@ -1,5 +1,5 @@
 /** Limits each caller's share of the evidence, because a caller can choose prompts that favour a model. */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type Counts, sumBy } from './counts';
 
 /** The limit applies if the other callers have this many recent samples, which stand for about 50 requests. */

@@ -1,5 +1,5 @@
 /** States what following a recommendation would change, apart from the quality of the answers. */
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { type Evaluation } from './evaluation';
 import { sumBy } from './counts';
 import { formatCauses, formatCost, formatDollars, formatShare } from './format';

@@ -1,5 +1,5 @@
 /** The rows and notes that the node's page, `secagg status` and `secagg compare` show below a recommendation. */
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { describeJudge, formatCauses, formatCost, formatLead } from './format';
 import { type Recommendation, type Recommendations, type TestedModel } from './report-schema';
 import { describeSkips } from './skip-reasons';

@@ -1,5 +1,9 @@
-import { DAY_MS } from '@secagg/schema/internal';
-import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, type Outcome, reportEvaluation, type Test } from '../src';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
+import { Advisor, type Test } from '../src/advisor';
+import { DEFAULT_LIMITS } from '../src/budget';
+import { DEFAULT_RULES } from '../src/evaluation';
+import { reportEvaluation } from '../src/report';
+import { type Outcome } from '../src/tally';
 
 const COSTS: Record<string, number> = { usual: 0.01, half: 0.005, tenth: 0.001, double: 0.02, judge: 0.0001 };
 

@@ -1,5 +1,8 @@
 import { createCompletion, createPayload } from '@secagg/test-support/mock-gateway';
-import { type CallFailure, type ChatRequest, isAllowed, readSample, runComparison, type Sample } from '../src';
+import { type CallFailure } from '../src/call';
+import { type ChatRequest } from '../src/chat';
+import { isAllowed, readSample, type Sample } from '../src/logged-call';
+import { runComparison } from '../src/run-comparison';
 
 describe('a logged call', () => {
   const read = (changes: object) => readSample({ ...createPayload(1), ...changes });

@@ -1,14 +1,9 @@
-import { DAY_MS } from '@secagg/schema/internal';
-import {
-  addUnfinishedTest,
-  Advisor,
-  computeCost,
-  DEFAULT_LIMITS,
-  DEFAULT_RULES,
-  type Price,
-  reportEvaluation,
-} from '../src';
-import { type Comparison } from '../src/evaluation';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
+import { Advisor } from '../src/advisor';
+import { DEFAULT_LIMITS } from '../src/budget';
+import { addUnfinishedTest, type Comparison, DEFAULT_RULES } from '../src/evaluation';
+import { computeCost, type Price } from '../src/prices';
+import { reportEvaluation } from '../src/report';
 import { predictBills } from '../src/predicted-bills';
 
 describe('a recommendation', () => {

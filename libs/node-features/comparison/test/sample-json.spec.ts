@@ -1,4 +1,5 @@
-import { type ChatRequest, parseSample, serializeSample } from '../src';
+import { type ChatRequest } from '../src/chat';
+import { parseSample, serializeSample } from '../src/sample-json';
 import { readNativeRequest } from '../src/endpoints';
 
 const system = { role: 'system', content: 'Be brief.' };

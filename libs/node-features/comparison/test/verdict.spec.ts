@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
-import { judgeAnswers } from '../src';
+import { judgeAnswers } from '../src/run-comparison';
 import { parseVerdict } from '../src/verdict';
 
 const REPLIES = JSON.parse(

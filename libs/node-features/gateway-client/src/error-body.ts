@@ -1,5 +1,5 @@
 /** Finds the error in a response's body, whose shape differs between providers. */
-import { toFields } from '@secagg/comparison';
+import { toFields } from '@secagg/comparison/logged-call';
 
 /** The statuses with which a model's server rejects a request as invalid, and a proxy rarely does. */
 const INVALID_STATUSES = [400, 422];

@@ -1,20 +1,14 @@
 /** Calls models through an OpenAI-compatible gateway. It never retries a paid call, and never follows a redirect. */
 import { randomBytes } from 'node:crypto';
-import {
-  type Answer,
-  type CallFailure,
-  type ChatRequest,
-  computeMaxCost,
-  getRequestPrice,
-  hasCallerLimit,
-  limitOutput,
-  type Prices,
-  readAnswer,
-  toBody,
-  toFields,
-} from '@secagg/comparison';
-import { ConnectionPool, parseServiceUrl, readBody, serviceUrl } from '@secagg/coordinator-api';
-import { exitCodes, HostFault } from '@secagg/host';
+import { type CallFailure } from '@secagg/comparison/call';
+import { type Answer, type ChatRequest, hasCallerLimit, limitOutput } from '@secagg/comparison/chat';
+import { readAnswer, toBody } from '@secagg/comparison/endpoints/index';
+import { toFields } from '@secagg/comparison/logged-call';
+import { computeMaxCost, getRequestPrice, type Prices } from '@secagg/comparison/prices';
+import { ConnectionPool } from '@secagg/coordinator-api/connection/connection-pool';
+import { readBody } from '@secagg/coordinator-api/http/response-body';
+import { parseServiceUrl, serviceUrl } from '@secagg/coordinator-api/http/service-url';
+import { exitCodes, HostFault } from '@secagg/host/faults';
 import { mayBeUnknownPath, splitGatewayUrl } from './api-paths';
 import { lacksCachePrices, readModelGroups } from './price-list';
 import { type GatewayResponse, getErrorText, readResponse } from './read-response';

@@ -1,6 +1,9 @@
 /** Reads list prices from LiteLLM or from a file. */
-import { type Price, toFields } from '@secagg/comparison';
-import { exitCodes, getErrorMessage, HostFault, parseJsonFile, readLimitedFile } from '@secagg/host';
+import { toFields } from '@secagg/comparison/logged-call';
+import { type Price } from '@secagg/comparison/prices';
+import { exitCodes, getErrorMessage, HostFault } from '@secagg/host/faults';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { parseJsonFile } from '@secagg/host/settings/text-file';
 
 /** The accepted names of the input and output prices, and the number of tokens to which they apply. */
 const PRICE_FIELDS = [

@@ -1,18 +1,10 @@
 /** Interprets a gateway's response to a call: the answer, its cost, and whose fault an error is. */
-import {
-  type Answer,
-  type CallFailure,
-  type ChatRequest,
-  computeCost,
-  LIMIT_FIELDS,
-  listParameters,
-  type Price,
-  readAnswer,
-  type Rejection,
-  toFields,
-  toTokens,
-} from '@secagg/comparison';
-import { parseRetryAfter } from '@secagg/coordinator-api';
+import { type CallFailure, type Rejection } from '@secagg/comparison/call';
+import { type Answer, type ChatRequest, LIMIT_FIELDS } from '@secagg/comparison/chat';
+import { listParameters, readAnswer } from '@secagg/comparison/endpoints/index';
+import { toFields } from '@secagg/comparison/logged-call';
+import { computeCost, type Price, toTokens } from '@secagg/comparison/prices';
+import { parseRetryAfter } from '@secagg/coordinator-api/http/backoff';
 import { readBilledCost, readResponseUsage } from '@secagg/gateway-formats/token-usage';
 import { findError, unwrapList } from './error-body';
 

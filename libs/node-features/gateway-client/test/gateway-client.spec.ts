@@ -1,7 +1,7 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ChatRequest } from '@secagg/comparison';
+import { type ChatRequest } from '@secagg/comparison/chat';
 import {
   createCompletion,
   MOCK_KEY,

@@ -1,5 +1,5 @@
 /** Checks the client against the URLs, errors and answers of providers that differ from OpenAI. */
-import { type ChatRequest } from '@secagg/comparison';
+import { type ChatRequest } from '@secagg/comparison/chat';
 import { type Provider, type RawResponse, startProvider } from '@secagg/mock-services/provider';
 import { createCompletion } from '@secagg/test-support/mock-gateway';
 import { GatewayClient } from '../src';

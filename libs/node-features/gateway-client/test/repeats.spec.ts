@@ -1,5 +1,7 @@
 /** Runs comparisons against providers that reject, truncate or bill a call in their own ways. */
-import { type CallModel, type ChatRequest, runComparison } from '@secagg/comparison';
+import { type CallModel } from '@secagg/comparison/call';
+import { type ChatRequest } from '@secagg/comparison/chat';
+import { runComparison } from '@secagg/comparison/run-comparison';
 import {
   createCompletion,
   createQuestion,

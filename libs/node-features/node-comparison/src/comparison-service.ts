@@ -1,9 +1,13 @@
 /** Connects the gateway's log, the advisor and the tester, and stores the advisor's state. */
-import { pause } from '@secagg/coordinator-api';
-import { Advisor, computeCost, type LoggedBill, type SkipReason } from '@secagg/comparison';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { Advisor } from '@secagg/comparison/advisor';
+import { type LoggedBill } from '@secagg/comparison/logged-call';
+import { computeCost } from '@secagg/comparison/prices';
+import { type SkipReason } from '@secagg/comparison/skip-reasons';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
-import { MINUTE_MS, type Regression } from '@secagg/schema/internal';
+import { type Regression } from '@secagg/schema/internal/regression-report';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type ComparisonSettings, type EnabledSettings } from './settings';
 import { Tester } from './tester';
 import { type ComparisonJobs, type LoggedCall } from './worker';

@@ -1,6 +1,6 @@
 /** Declares the conditions that prevent recommendations. */
-import { formatDollars } from '@secagg/comparison';
-import { defineCondition } from '@secagg/conditions';
+import { formatDollars } from '@secagg/comparison/format';
+import { defineCondition } from '@secagg/conditions/condition';
 
 export const comparisonSkips = defineCondition<{ eligible: number; skipped: number; causes: readonly string[] }>({
   reason: 'comparison_skips',

@@ -1,6 +1,7 @@
 /** The comparison feature on the node's main thread: it tests other models on logged requests, and recommends one. */
-import { recommendationsSchema } from '@secagg/comparison';
-import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { recommendationsSchema } from '@secagg/comparison/report-schema';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
 import { type Feature } from '@secagg/node-feature/main';
 import { type ComparisonHost, ComparisonService, type RegressionSource } from './comparison-service';
 import { openGateway, readGatewayKey } from './open-gateway';

@@ -1,7 +1,7 @@
 /** Pauses the calls to a model after a failure, so that tests neither add to an outage nor waste the budget. */
-import { backoffDelay } from '@secagg/coordinator-api';
-import { type CallFailure } from '@secagg/comparison';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { backoffDelay } from '@secagg/coordinator-api/http/backoff';
+import { type CallFailure } from '@secagg/comparison/call';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 const BACKOFF = { firstMs: 250, mostMs: HOUR_MS };
 /** This many failures in a row are worth a warning. */

@@ -1,6 +1,7 @@
 /** Connects to the gateway that the node's settings name. */
 import { GatewayClient, type GatewayOptions, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { readKeyText, settingName } from '@secagg/host';
+import { readKeyText } from '@secagg/host/key-file';
+import { settingName } from '@secagg/host/settings/setting';
 import { type ComparisonSettings, type EnabledSettings, type SharingSettings } from './settings';
 
 /** @throws HostFault if the file is unusable */

@@ -1,19 +1,14 @@
 /** Reports the node's recommendations, and the problems that prevent them. */
-import {
-  CAVEATS,
-  describeCallFailure,
-  describeSkips,
-  findBest,
-  isJudgeRejected,
-  isMostlyTruncated,
-  type LiveEvaluation,
-  PAYBACK_DAYS,
-  type Recommendation,
-  type Recommendations,
-  reportEvaluation,
-  sumBy,
-} from '@secagg/comparison';
-import { type Condition } from '@secagg/conditions';
+import { PAYBACK_DAYS } from '@secagg/comparison/advisor';
+import { type LiveEvaluation } from '@secagg/comparison/advisor-state';
+import { describeCallFailure } from '@secagg/comparison/call';
+import { findBest, sumBy } from '@secagg/comparison/counts';
+import { isJudgeRejected } from '@secagg/comparison/evaluation';
+import { CAVEATS, isMostlyTruncated } from '@secagg/comparison/format';
+import { reportEvaluation } from '@secagg/comparison/report';
+import { type Recommendation, type Recommendations } from '@secagg/comparison/report-schema';
+import { describeSkips } from '@secagg/comparison/skip-reasons';
+import { type Condition } from '@secagg/conditions/condition';
 import { type ComparisonService } from './comparison-service';
 import { type Obstacle } from './tester';
 import {

@@ -2,8 +2,9 @@
  * Holds sampled requests until a test uses them. Their text is in one fixed buffer, because discarded strings would
  * accumulate on the heap between garbage collections.
  */
-import { findBest, type LiveEvaluation } from '@secagg/comparison';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type LiveEvaluation } from '@secagg/comparison/advisor-state';
+import { findBest } from '@secagg/comparison/counts';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 const BLOCKS = 1024;
 const BLOCK_BYTES = 4096;

@@ -1,7 +1,9 @@
 /** The node's settings for comparisons. */
-import { ALL_TRAFFIC, DEFAULT_LIMITS, DEFAULT_RULES, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
+import { DEFAULT_LIMITS } from '@secagg/comparison/budget';
+import { DEFAULT_RULES, GOALS, MAX_TOLERANCE } from '@secagg/comparison/evaluation';
+import { ALL_TRAFFIC } from '@secagg/comparison/logged-call';
 import { gatewayUrl } from '@secagg/gateway-client';
-import { path } from '@secagg/host';
+import { path } from '@secagg/host/settings/setting';
 import * as z from 'zod';
 
 const model = z.string().trim().min(1).max(256);

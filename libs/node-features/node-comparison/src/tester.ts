@@ -1,21 +1,12 @@
 /** Runs the tests that the advisor plans. A call starts only after its highest cost has been reserved on disk. */
-import {
-  addUnaffordableTest,
-  addUnfinishedTest,
-  type Advisor,
-  type CallFailure,
-  type CallModel,
-  isCausedByTest,
-  isVerdictProblem,
-  listExpectedCalls,
-  type LiveEvaluation,
-  type Pairing,
-  parseSample,
-  runComparison,
-  type Sample,
-  sumBy,
-  type Test,
-} from '@secagg/comparison';
+import { type Advisor, type Test } from '@secagg/comparison/advisor';
+import { type LiveEvaluation } from '@secagg/comparison/advisor-state';
+import { type CallFailure, type CallModel, isCausedByTest } from '@secagg/comparison/call';
+import { sumBy } from '@secagg/comparison/counts';
+import { addUnaffordableTest, addUnfinishedTest, isVerdictProblem } from '@secagg/comparison/evaluation';
+import { type Sample } from '@secagg/comparison/logged-call';
+import { listExpectedCalls, type Pairing, runComparison } from '@secagg/comparison/run-comparison';
+import { parseSample } from '@secagg/comparison/sample-json';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type RandomBytes } from '@secagg/schema';
 import { ModelPauses } from './model-pauses';

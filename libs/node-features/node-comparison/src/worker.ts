@@ -1,24 +1,24 @@
 /** The comparison feature on the store's thread: it samples the gateway's log, and stores the advisor's state. */
+import { TESTED_SHARE } from '@secagg/comparison/advisor';
+import { serializeLostState } from '@secagg/comparison/advisor-state';
+import { MAX_REQUEST_BYTES } from '@secagg/comparison/chat';
 import {
   isAllowed,
   isExcerpt,
   isOrdinaryCall,
   type LoggedBill,
-  MAX_REQUEST_BYTES,
   readBill,
   readCaller,
   readSample,
-  serializeLostState,
-  serializeSample,
-  type SkipReason,
-  TESTED_SHARE,
   toFields,
-} from '@secagg/comparison';
+} from '@secagg/comparison/logged-call';
+import { serializeSample } from '@secagg/comparison/sample-json';
+import { type SkipReason } from '@secagg/comparison/skip-reasons';
 import { classifyError } from '@secagg/gateway-formats/error-kinds';
 import { readError } from '@secagg/gateway-formats/litellm';
 import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type RawReport, type SettledRow, type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { POOL_BYTES } from './sample-pool';
 import { type ComparisonSettings } from './settings';
 

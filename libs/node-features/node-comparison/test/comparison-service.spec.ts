@@ -1,9 +1,9 @@
 /** Passes logged rows through both parts of the feature. */
 import { GatewayClient } from '@secagg/gateway-client';
-import { BackgroundTasks } from '@secagg/host';
+import { BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { idsOfPlain, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type RawReport, type WorkerHost } from '@secagg/node-feature/worker';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';

@@ -1,7 +1,8 @@
 import { GatewayClient } from '@secagg/gateway-client';
 import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { createLedger, resumeLedger, startDay } from '@secagg/node-feature/pair-draw/ledger';
-import { buildWatchKeys, DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import {
   createCompletion,
   createQuestion,

@@ -1,4 +1,8 @@
-import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample, reportEvaluation } from '@secagg/comparison';
+import { Advisor } from '@secagg/comparison/advisor';
+import { DEFAULT_LIMITS } from '@secagg/comparison/budget';
+import { DEFAULT_RULES } from '@secagg/comparison/evaluation';
+import { readSample } from '@secagg/comparison/logged-call';
+import { reportEvaluation } from '@secagg/comparison/report';
 import { GatewayClient } from '@secagg/gateway-client';
 import { random } from '@secagg/test-support/random';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';

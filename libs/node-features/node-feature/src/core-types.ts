@@ -1,6 +1,6 @@
 /** The core's data that features may read. */
-import { type CataloguedRound } from '@secagg/priors/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type CataloguedRound } from '@secagg/priors/internal/pack';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 /** A round, or a total of other cohorts, that the node has verified. */
 export interface KnownRound extends CataloguedRound {

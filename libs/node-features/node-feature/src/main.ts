@@ -3,16 +3,18 @@
  * "The node's core and its features").
  */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type Names } from '@secagg/gateway-formats/names';
-import { type BackgroundTasks, type Environment } from '@secagg/host';
-import { type Operation } from '@secagg/http';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { type Operation } from '@secagg/http/operation';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type PriorOptions } from '@secagg/priors';
-import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
+import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal/trial/draw';
 import { type RandomBytes } from '@secagg/schema';
-import { type CountedRound, type MemberChange } from '@secagg/schema/internal';
+import { type CountedRound } from '@secagg/schema/internal/messages/total';
+import { type MemberChange } from '@secagg/schema/internal/regression-report';
 import { type Logger } from 'pino';
 import { type KnownRound, type RankingNote } from './core-types';
 

@@ -1,5 +1,5 @@
 /** Compares the weighted totals of two strata with values that are computed by hand. */
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { addStrata, computeCommonMix, type Stratum } from './common-mix';
 
 /** Both fields count whole requests. */

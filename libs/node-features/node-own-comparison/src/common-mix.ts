@@ -3,16 +3,10 @@
  * difference (Greenland and Robins, Biometrics 41, 1985). docs/design/adr/0177 explains how the noise affects them.
  */
 import { type FieldSpec } from '@secagg/schema';
-import {
-  findHistogram,
-  findMeasure,
-  getDenominator,
-  type MeasureName,
-  readKnotCounts,
-  selectKnots,
-  type SpanStarts,
-  sumKnots,
-} from '@secagg/schema/internal';
+import { getDenominator } from '@secagg/schema/internal/layout/fields';
+import { findHistogram, readKnotCounts, selectKnots, sumKnots } from '@secagg/schema/internal/layout/histogram';
+import { type SpanStarts } from '@secagg/schema/internal/layout/spans';
+import { findMeasure, type MeasureName } from '@secagg/schema/internal/signal/measures';
 
 /**
  * A stratum's requests count as at least this many of their standard errors. The noise of a smaller divisor would

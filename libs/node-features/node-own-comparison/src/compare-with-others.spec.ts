@@ -1,14 +1,10 @@
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  createSignedLayout,
-  defaultFields,
-  findPresence,
-  locateGatedMeasures,
-  ownComparisonSchema,
-  type PoolableRound,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { findPresence, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { ownComparisonSchema } from '@secagg/schema/internal/own-values';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { compareWithOthers } from './compare-with-others';
 import { listLowerModels } from './lower-models';

@@ -2,20 +2,19 @@
  * Compares the gateway's part of recent rounds with the rest of their sums. Subtracting the part is exact, so the other
  * members' totals have all of the noise and the gateway's have none (docs/design/adr/0177).
  */
+import { readProfileValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { listClosedOffsets } from '@secagg/schema/internal/layout/presence';
+import { estimateScoreBias } from '@secagg/schema/internal/layout/selection-bias';
+import { computeBonferroniLimit } from '@secagg/schema/internal/normal-quantile';
 import {
-  estimateScoreBias,
-  listClosedOffsets,
   type CommonValues,
-  computeBonferroniLimit,
-  type DisplayedQuantity,
-  type MeasureName,
   type OwnComparison,
   type OwnDifference,
   type OwnTaskComparison,
-  type PoolableRound,
-  QUANTITIES,
-  readProfileValue,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/own-values';
+import { type MeasureName } from '@secagg/schema/internal/signal/measures';
+import { type DisplayedQuantity, QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { addStrata, computeCommonMix, type Stratum, type Totals } from './common-mix';
 import {
   type ComparedQuantity,

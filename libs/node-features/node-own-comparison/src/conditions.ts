@@ -1,6 +1,6 @@
 /** The conditions that follow from comparing the gateway with the other members. */
-import { defineCondition } from '@secagg/conditions';
-import { formatShortList } from '@secagg/schema/internal';
+import { defineCondition } from '@secagg/conditions/condition';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 
 const MAX_MODELS = 3;
 const LABELS: Readonly<Record<string, string>> = { success_rate: 'success rate', quality_score: 'quality' };

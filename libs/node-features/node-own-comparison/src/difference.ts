@@ -3,31 +3,32 @@
  * sampling error. Two equal workloads differ by chance, so this module adds that error.
  */
 import { type FieldSpec } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { readPercentile } from '@secagg/schema/internal/layout/displayed-values';
+import { findMeasureBound, getDenominator } from '@secagg/schema/internal/layout/fields';
 import {
-  clamp,
-  computeHistogramDeviation,
-  computeMaxDeviation,
-  computeQuantileError,
   decodeHistogram,
-  DISPLAYED_MEASURES,
-  type DisplayedQuantity,
   estimateQuantile,
   findHistogram,
-  findMeasureBound,
-  getDenominator,
-  isPercentile,
-  type MeasureName,
-  MIN_SKEWED_VALUES,
-  type ModelProfile,
   PEAK_ERRORS,
+  readKnotCounts,
+} from '@secagg/schema/internal/layout/histogram';
+import { computeQuantileError } from '@secagg/schema/internal/layout/histogram-intervals';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
+import {
+  computeHistogramDeviation,
+  computeMaxDeviation,
+  MIN_SKEWED_VALUES,
+} from '@secagg/schema/internal/layout/sampling-error';
+import { type MeasureName, SIGNAL_MEASURES, toRecord } from '@secagg/schema/internal/signal/measures';
+import {
+  DISPLAYED_MEASURES,
+  type DisplayedQuantity,
+  isPercentile,
   type Percentile,
   PERCENTILE_BY_NAME,
   QUANTITY_BY_NAME,
-  readKnotCounts,
-  readPercentile,
-  SIGNAL_MEASURES,
-  toRecord,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/signal/quantities';
 
 /** A profile, with the totals from which it was decoded. */
 export interface Side {

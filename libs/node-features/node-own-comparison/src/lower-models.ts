@@ -1,6 +1,8 @@
 /** Finds the models whose success rate or quality is clearly lower at this gateway than at the other members. */
 import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey, type OwnDifference, type PoolableRound } from '@secagg/schema/internal';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { type OwnDifference } from '@secagg/schema/internal/own-values';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { listDifferences } from './compare-with-others';
 import { type LowerModel } from './conditions';
 

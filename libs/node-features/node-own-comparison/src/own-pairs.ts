@@ -1,14 +1,11 @@
 /** Selects and decodes the gateway's part of a round's published sums. */
 import { splitSignalKey } from '@secagg/schema';
-import {
-  isClosed,
-  isWatchKey,
-  joinKey,
-  type ModelProfile,
-  type PoolableRound,
-  profileModels,
-  splitKey,
-} from '@secagg/schema/internal';
+import { type ModelProfile, profileModels } from '@secagg/schema/internal/layout/model-profiles';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 
 /** The profiles contain nothing from a signal's header. */
 const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 0, timestamp: '' };

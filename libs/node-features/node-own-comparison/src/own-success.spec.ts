@@ -1,5 +1,6 @@
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { computeOwnSuccess } from './own-success';
 
 describe('when a model fails only at one task', () => {

@@ -3,7 +3,8 @@
  * `compareWithOthers` for each row would decrypt every round once per model, on the thread that serves the send slot.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { type OwnSuccess, type PoolableRound } from '@secagg/schema/internal';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { type OwnSuccess } from '@secagg/schema/internal/own-values';
 import { decodeModel, listOwnPairs } from './own-pairs';
 
 /**

@@ -1,7 +1,11 @@
 /** Serves the comparison to the node's page. The gateway's values contain no noise, so they never appear in the signal. */
-import { defineOperation, describeReply, integerText, json, jsonReply, type Operation } from '@secagg/http';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { integerText } from '@secagg/http/parameters';
 import { type RemoteJobs } from '@secagg/node-feature/main';
-import { MAX_POOLED_ROUNDS, modelSchema, ownComparisonSchema, ownSuccessSchema } from '@secagg/schema/internal';
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal/layout/pool-rounds';
+import { ownComparisonSchema, ownSuccessSchema } from '@secagg/schema/internal/own-values';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
 import { type OwnComparisonJobs } from './worker';
 
 const roundCount = integerText(1, MAX_POOLED_ROUNDS).default(1).describe('Combine up to this many recent rounds.');

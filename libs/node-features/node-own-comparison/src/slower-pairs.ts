@@ -1,5 +1,5 @@
 /** Finds the model–task pairs whose latency is clearly higher at this gateway than at the other members. */
-import { type PoolableRound } from '@secagg/schema/internal';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
 import { compareTaskLatencies, type TaskResult } from './compare-with-others';
 import { listBusiestModels, MIN_ERRORS } from './lower-models';
 

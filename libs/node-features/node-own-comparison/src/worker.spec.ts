@@ -1,6 +1,7 @@
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { openOwnComparison } from './worker';
 
 const layout = { keys: ['m:chat'], fields: defaultFields(), max_requests_per_router: 10 } as RoundLayout;

@@ -4,7 +4,8 @@
  */
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { type OwnComparison, type OwnSuccess, type PoolableRound, selectCompatible } from '@secagg/schema/internal';
+import { type PoolableRound, selectCompatible } from '@secagg/schema/internal/layout/pool-rounds';
+import { type OwnComparison, type OwnSuccess } from '@secagg/schema/internal/own-values';
 import { compareWithOthers } from './compare-with-others';
 import { type LowerModel } from './conditions';
 import { COMPARED_ROUNDS, listLowerModels } from './lower-models';

@@ -1,4 +1,4 @@
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 
 export const regressionsOutdated = defineCondition({
   reason: 'regressions_outdated',

@@ -1,16 +1,13 @@
 /** The regression feature on the node's main thread: it reports the models that became worse in verified rounds. */
 import { type FleetRegressions } from '@secagg/client';
-import { fleetRegressionsSchema } from '@secagg/coordinator-api';
-import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
+import { fleetRegressionsSchema } from '@secagg/coordinator-api/regressions';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply } from '@secagg/http/operation';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
-import {
-  addMemberChanges,
-  type FollowedReport,
-  getRegressionStatus,
-  listHistoryConditions,
-  listRegressionConditions,
-  RETAINED_ROUNDS,
-} from '@secagg/regressions';
+import { type FollowedReport } from '@secagg/regressions/follower';
+import { addMemberChanges } from '@secagg/regressions/member-changes';
+import { getRegressionStatus, listHistoryConditions, listRegressionConditions } from '@secagg/regressions/problems';
+import { RETAINED_ROUNDS } from '@secagg/regressions/track';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionJobs } from './worker';
 import { regressionsOutdated } from './conditions';

@@ -2,12 +2,13 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BackgroundTasks } from '@secagg/host';
+import { BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { Database } from '@secagg/journal/sqlite';
-import { defaultFields, type MemberChange } from '@secagg/schema/internal';
+import { type MemberChange } from '@secagg/schema/internal/regression-report';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { createMetrics } from '@secagg/metrics';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type RegressionFeature, startRegressions } from './main';

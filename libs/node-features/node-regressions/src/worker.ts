@@ -3,13 +3,9 @@
  * deletes rounds by age. The summaries are public, so they are not sealed.
  */
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import {
-  type FollowedReport,
-  RegressionFollower,
-  type RegressionState,
-  type RoundSummary,
-  summariseWithinLimit,
-} from '@secagg/regressions';
+import { type FollowedReport, RegressionFollower, summariseWithinLimit } from '@secagg/regressions/follower';
+import { type RoundSummary } from '@secagg/regressions/summary';
+import { type RegressionState } from '@secagg/regressions/track';
 import { MAX_SUMMARIES } from './retention-limits';
 
 type Host = Pick<WorkerHost, 'database' | 'listRounds'>;

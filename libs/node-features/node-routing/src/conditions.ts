@@ -1,7 +1,7 @@
 /** Declares the conditions of rankings and of the fleet's advice. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 import { type RouterNodeStatus } from '@secagg/client';
-import { settingName } from '@secagg/host';
+import { settingName } from '@secagg/host/settings/setting';
 
 type Cause = NonNullable<NonNullable<RouterNodeStatus['routing']>['models'][number]['cause']>;
 

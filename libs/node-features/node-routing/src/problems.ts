@@ -1,6 +1,7 @@
 /** Derives routing's problems from the node's status. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
-import { type Condition, isRouting } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
+import { isRouting } from '@secagg/conditions/layout';
 import { modelAvoided, modelFailing, noScores } from './conditions';
 
 const MAX_MODELS = 12;

@@ -1,14 +1,15 @@
 /** The settings that only routing reads. The core owns those on which the trial's draw depends. */
-import { serviceUrl } from '@secagg/coordinator-api';
+import { serviceUrl } from '@secagg/coordinator-api/http/service-url';
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
-import { count, path } from '@secagg/host';
+import { count, path } from '@secagg/host/settings/setting';
 import { type PriorsPack } from '@secagg/priors';
-import { EXPLORATION } from '@secagg/priors/internal';
-import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS, fleetAdviceSchema } from '@secagg/routing/internal';
-import { DAY_MS } from '@secagg/schema/internal';
+import { EXPLORATION } from '@secagg/priors/internal/combine';
+import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from '@secagg/routing/internal/pipeline';
+import { fleetAdviceSchema } from '@secagg/routing/internal/schemas';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 
-export { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
+export { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal/cost/ceiling';
 
 export const routingSettings = {
   affinityTtlHours: count(1, 8760)

@@ -1,5 +1,5 @@
 /** Describes each background task of the routing feature, for the condition that reports its failure. */
-import { type Task } from '@secagg/host';
+import { type Task } from '@secagg/host/tasks/task-conditions';
 
 export const TASKS = {
   priors: { name: 'priors', impact: 'rankings use outdated priors' },

@@ -1,8 +1,8 @@
 /** The routing feature on the observation store's thread: it reads reports, stores statistics and computes priors. */
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type OutageFailures } from '@secagg/routing';
-import { type ComparedScore } from '@secagg/routing/internal';
+import { type ComparedScore } from '@secagg/routing/internal/report/gain-totals';
 import {
   type HistoryRequest,
   PriorCalculator,

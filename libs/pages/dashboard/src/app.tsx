@@ -1,5 +1,5 @@
 /** Handles the login, and then shows a service's page. */
-import { type Session } from '@secagg/http';
+import { type Session } from '@secagg/http/logins';
 import { type ComponentChildren, type ComponentType, render } from 'preact';
 import { useCallback, useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { type ApiResult, type Problem, request } from './api/request';

@@ -1,5 +1,8 @@
 import { type ClusterHash, type RewardObservation, type RoundConfig } from '@secagg/schema';
-import { accumulate, defaultFields, encodeSignal, requestNorm, requiredWordBits } from '@secagg/schema/internal';
+import { accumulate, encodeSignal } from '@secagg/schema/internal/layout/encode';
+import { requiredWordBits } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import * as fc from 'fast-check';

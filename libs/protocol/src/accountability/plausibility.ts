@@ -1,18 +1,18 @@
 /** Detects groups whose sums could not have come from honest routers (docs/design/annex.md, "Implausible groups"). */
 import { type FieldSpec, type RoundConfig } from '@secagg/schema';
 import {
-  computeUnitNorm,
   DENOMINATOR,
-  findHistogram,
   findScoreLimit,
   getDenominator,
   getKeyFields,
-  getPairLimit,
-  HISTOGRAM_MEASURES,
-  isWatchKey,
-  NOISE_TAIL_STD_DEVS,
   separatesComparisons,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/fields';
+import { findHistogram } from '@secagg/schema/internal/layout/histogram';
+import { NOISE_TAIL_STD_DEVS } from '@secagg/schema/internal/layout/layout';
+import { getPairLimit } from '@secagg/schema/internal/layout/signed-pairs';
+import { computeUnitNorm } from '@secagg/schema/internal/layout/vector';
+import { HISTOGRAM_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { noiseVariance } from '../core/round/privacy';
 import { computeProvenDeviation } from '../core/verified-inputs/terms';
 

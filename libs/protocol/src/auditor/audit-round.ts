@@ -2,9 +2,12 @@
  * Audits a published round using only the fleet authority's public key (docs/design/protocol.md,
  * "Publishing and auditing").
  */
-import { type CiphertextSum, holds, type KeystreamSum, WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { type CiphertextSum, type KeystreamSum } from '@secagg/crypto/internal/suites/vector-cipher';
 import { type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
-import { type Answer, answerMessage, checkBytes, createTypeError } from '@secagg/schema/internal';
+import { checkBytes, createTypeError } from '@secagg/schema/internal/bytes';
+import { type Answer, answerMessage } from '@secagg/schema/internal/messages/round';
 import { ensure } from '../core/checks/check';
 import { hex, sameBytes } from '../core/wire/documents';
 import { verifyEpoch } from '../core/epoch/verified-epoch';

@@ -1,5 +1,6 @@
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { checkBytes, decodeHexKey } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { decodeHexKey } from '@secagg/schema/internal/key-text';
 
 /**
  * Decodes an authority key file, which contains 64 hexadecimal digits. It ignores surrounding white space and a byte

@@ -17,16 +17,11 @@
  * Every bit of every file is covered by a signature, a digest or a recomputation.
  */
 import { type Bytes, SecaggError, type Signed, type SubsetMask, type Transcript } from '@secagg/schema';
-import {
-  answerMessage,
-  checkBytes,
-  decisionMessage,
-  decodeHexKey,
-  epochCertificateMessage,
-  headerMessage,
-  reportMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { decodeHexKey } from '@secagg/schema/internal/key-text';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { answerMessage, decisionMessage, headerMessage, reportMessage } from '@secagg/schema/internal/messages/round';
 import { hex, sameBytes } from '../core/wire/documents';
 import { type AuditedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, publishedResultBytes } from '../core/result/published-result';

@@ -1,19 +1,12 @@
 /** Adds up the rounds of several cohorts (docs/design/annex.md, "Totals of cohorts"). */
 import { type Bytes, type CohortRound, SecaggError, type Signed } from '@secagg/schema';
-import {
-  carriesTotals,
-  checkBytes,
-  type CohortSums,
-  type CountedRound,
-  coversExchange,
-  encodeCanonical,
-  findScoreLimit,
-  isClosed,
-  isMeasureCount,
-  isWatchKey,
-  type Total,
-  totalMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { coversExchange } from '@secagg/schema/internal/layout/exchange';
+import { carriesTotals, findScoreLimit, isMeasureCount } from '@secagg/schema/internal/layout/fields';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { type CohortSums, type CountedRound, type Total, totalMessage } from '@secagg/schema/internal/messages/total';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';

@@ -12,7 +12,10 @@ import {
   SecaggError,
   transcriptMessage,
 } from '@secagg/schema';
-import { checkOptions, DAY_MS, formatDuration, isFinalPhase } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { checkOptions } from '@secagg/schema/internal/options';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';

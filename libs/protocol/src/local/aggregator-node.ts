@@ -12,24 +12,16 @@ import {
   type Signed,
   transcriptMessage,
 } from '@secagg/schema';
-import {
-  checkAbortSignal,
-  checkCluster,
-  checkFunction,
-  checkOptions,
-  checkPeriod,
-  openRoundMessage,
-  type ParsedSignal,
-  parseLocalSignal,
-  receiptMessage,
-  roundConfigMessage,
-  type SignalReport,
-  type SignedLayout,
-  signedMessage,
-  unlessRefused,
-  voteBodyMessage,
-  type WithheldField,
-} from '@secagg/schema/internal';
+import { checkAbortSignal, checkFunction } from '@secagg/schema/internal/bytes';
+import { type SignalReport, type WithheldField } from '@secagg/schema/internal/layout/signal-report';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { receiptMessage, roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { checkOptions } from '@secagg/schema/internal/options';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { checkCluster, checkPeriod } from '@secagg/schema/internal/signal/declarations';
+import { type ParsedSignal, parseLocalSignal } from '@secagg/schema/internal/signal/local-signal';
 import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { checkRound, checkUnanswered } from '../core/router/check-round';

@@ -4,15 +4,15 @@
  */
 import { type RandomBytes, type RoundNumber } from '@secagg/schema';
 import {
-  type Carried,
   carryTotals,
-  layoutDimension,
-  listSpentValues,
   omitSpentValues,
-  type PoolableRound,
   type RetainedTotals,
   splitTotals,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/carried-totals';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { listSpentValues } from '@secagg/schema/internal/layout/spans';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
 import { advanceSchedule, planCarried, type SpanSchedule } from '../core/round/span-schedule';
 import { addFleetNoise, type ModelledRound, openSums } from './round-model';
 

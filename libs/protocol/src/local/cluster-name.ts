@@ -1,6 +1,7 @@
 /** Maps the option `clusterHash`, which may be any text that GAP-371 allows, to the cluster's name in messages. */
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
-import { clusterHash, signalDeclarationFields } from '@secagg/schema/internal';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { signalDeclarationFields } from '@secagg/schema/internal/signal/declarations';
 import { type LocalCoordinator } from './local-coordinator';
 import { type LocalRouter } from './local-router';
 

@@ -1,6 +1,6 @@
 /** The JSON form of a contribution, and the checks that its fields match the signed header. */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { contributionMessage, headerMessage } from '@secagg/schema/internal';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal/messages/round';
 import { toBase64 } from './json';
 
 /**

@@ -1,14 +1,10 @@
 /** Responds to the messages of nodes in other processes. */
 import { type Bytes, type MemberIndex, type PartyId, SecaggError } from '@secagg/schema';
-import {
-  contributionMessage,
-  epochSignatureMessage,
-  headerMessage,
-  signedMessage,
-  unlessRefused,
-  voteMessage,
-  workMessage,
-} from '@secagg/schema/internal';
+import { epochSignatureMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { contributionMessage, headerMessage, voteMessage } from '@secagg/schema/internal/messages/round';
+import { workMessage } from '@secagg/schema/internal/messages/work';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { roundOf } from '../core/coordinator/state';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { roundKey } from '../core/round/verified-round';

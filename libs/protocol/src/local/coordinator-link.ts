@@ -1,16 +1,12 @@
 /** A node's connection to a coordinator in another process, including the node's work as a committee member. */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import {
-  checkFunction,
-  DAY_MS,
-  epochCertificateMessage,
-  epochMessage,
-  epochSignatureMessage,
-  signedMessage,
-  unlessRefused,
-  voteMessage,
-  workMessage,
-} from '@secagg/schema/internal';
+import { checkFunction } from '@secagg/schema/internal/bytes';
+import { epochCertificateMessage, epochMessage, epochSignatureMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { voteMessage } from '@secagg/schema/internal/messages/round';
+import { workMessage } from '@secagg/schema/internal/messages/work';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
 import { createHttpSender, PermanentError, type Sender } from './http-sender';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';

@@ -1,5 +1,7 @@
 /** The option `privacy.decay` of the high-level API, which adjusts each round's noise to the remaining budget. */
-import { allocateRound, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { allocateRound } from '@secagg/dp-noise/internal/ledger/allocation';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { SecaggError } from '@secagg/schema';
 import { announceRound } from '../core/coordinator/announce-round';
 import { allocatedRho, createDecayAllocation } from '../core/coordinator/ledger';

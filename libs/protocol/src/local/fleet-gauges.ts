@@ -1,6 +1,6 @@
 /** Sets the gauges of the coordinator class's fleet. They change with time alone, so each scrape computes them. */
 import { type PartyId } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { epochInForce } from '../core/coordinator/epochs';
 import { isRenewalDue } from '../core/fleet/enrolment';
 import { type AggregationMetrics } from './metrics';

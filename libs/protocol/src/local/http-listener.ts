@@ -1,6 +1,6 @@
 /** Serves the coordinator class over HTTP. The types are structural, so this library imports no server. */
 import { SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { type CoordinatorEndpoint } from './coordinator-endpoint';
 import { MAX_JSON_LENGTH } from './json';
 import { emitWarning } from './system';

@@ -1,6 +1,6 @@
 /** Sends a node's messages to a coordinator's URL. Errors never quote the URL, because it may contain a secret. */
 import { SecaggError } from '@secagg/schema';
-import { unlessRefused } from '@secagg/schema/internal';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { MAX_JSON_LENGTH, parseJson } from './json';
 import { sleep, systemFetch } from './system';
 import { responseSchema } from './transport-messages';

@@ -1,6 +1,6 @@
 /** Helpers for sending and storing binary protocol messages as JSON. */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { isBytes } from '@secagg/schema/internal';
+import { isBytes } from '@secagg/schema/internal/bytes';
 import type * as z from 'zod';
 
 export const toBase64 = (bytes: Bytes): string =>

@@ -13,14 +13,10 @@ import {
   transcriptMessage,
   type Vote,
 } from '@secagg/schema';
-import {
-  attestedOutcomeMessage,
-  checkBytes,
-  inclusionProofMessage,
-  memberViewsMessage,
-  openRoundMessage,
-  workMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { attestedOutcomeMessage, inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { openRoundMessage, workMessage } from '@secagg/schema/internal/messages/work';
 import { ProvenMisbehaviour, verifyEvidence } from '../accountability/evidence/verify-evidence';
 import { evidenceOfDisputes } from '../core/coordinator/disputes';
 import { recordMisbehaviour } from '../core/coordinator/standing';

@@ -10,7 +10,7 @@ import {
   type RoundConfig,
   type Signed,
 } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { announceRound, type RoundPlan } from '../core/coordinator/announce-round';
 import { startEpoch } from '../core/coordinator/epochs';
 import { type CoordinatorTimings, roundOf } from '../core/coordinator/state';

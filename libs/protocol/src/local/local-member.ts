@@ -7,14 +7,9 @@ import {
   type Signed,
   transcriptMessage,
 } from '@secagg/schema';
-import {
-  answerBodyMessage,
-  epochCertificateMessage,
-  memberViewsMessage,
-  roundConfigMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { answerBodyMessage, memberViewsMessage, roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
 import { auditAfterPresence, auditPresence, runSteps } from '../auditor/audit-round';
 import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '../core/member/vote';
 import { answer, attestOutcome, takeTransfers, transferSeeds } from '../core/member/answer';

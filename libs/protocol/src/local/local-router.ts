@@ -1,15 +1,11 @@
 /** A router that runs in memory, without network or disk. */
 import { type DayTotal } from '@secagg/dp-noise';
 import { type Bytes, type RandomBytes, type Signed, type Transcript } from '@secagg/schema';
-import {
-  attestedOutcomeMessage,
-  checkBytes,
-  inclusionProofMessage,
-  openRoundMessage,
-  type PreviousSignal,
-  roundConfigMessage,
-  voteBodyMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { attestedOutcomeMessage, inclusionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { type PreviousSignal } from '@secagg/schema/internal/signal/declarations';
 import { type Identity } from '../core/wire/documents';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { type VerifiedRound } from '../core/round/verified-round';

@@ -1,18 +1,17 @@
 /** Runs vector rounds in one process, for trying parameters before you start a fleet of services. */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
+import { checkArray } from '@secagg/schema/internal/bytes';
 import {
-  checkArray,
-  checkOptions,
   encodeVector,
   MAX_L2_BOUND,
   MAX_VECTOR_LENGTH,
   measureVector,
   MIN_L2_BOUND,
-  type OptionList,
   parseVector,
   type VectorLayout,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/vector';
+import { checkOptions, type OptionList } from '@secagg/schema/internal/options';
 import { auditTranscript } from '../auditor/audit-round';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type OpenedRound } from '../core/result/audited-round';

@@ -1,6 +1,7 @@
 /** The metrics of the high-level API. The types are structural, so this library does not depend on prom-client. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema';
 import { breaksPromise, effectiveBudget } from '../core/round/budget';
 import { type LocalRouter } from './local-router';

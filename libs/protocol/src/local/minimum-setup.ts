@@ -1,6 +1,6 @@
 /** Chooses the minimum of routers per pair for the aggregator classes, by the same rules as `secagg fleet init`. */
 import { SecaggError } from '@secagg/schema';
-import { MAX_ROUTERS_PER_PAIR } from '@secagg/schema/internal';
+import { MAX_ROUTERS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
 import { recommendRoutersPerPair } from '../policy/terms/pair-minimum';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
 import { emitWarning } from './system';

@@ -1,6 +1,6 @@
 /** The option `periodMs` of the aggregator classes, and the limits that follow from it. */
 import { SecaggError } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { MAX_PERIOD_MS } from '../policy/terms/periods';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
 

@@ -1,6 +1,6 @@
 /** Carries a router's privacy state and the coordinator's last round over to new keys, for the option `previousKeys`. */
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { inheritCosts } from '@secagg/dp-noise/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { inheritCosts } from '@secagg/dp-noise/internal/ledger/state';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { sameBytes } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';

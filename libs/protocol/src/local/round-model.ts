@@ -3,17 +3,12 @@
  * the function with which a node, the committee or a service performs it (docs/design/adr/0324-one-model-of-a-round.md).
  */
 import { addNoise } from '@secagg/dp-noise';
-import { MAX_VARIANCE } from '@secagg/dp-noise/internal';
+import { MAX_VARIANCE } from '@secagg/dp-noise/internal/samplers/variance';
 import { type DecodedSums, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import {
-  addBounds,
-  addRounds,
-  type DecodeOptions,
-  decodeSums,
-  decodeTotals,
-  type PoolableRound,
-  presentResult,
-} from '@secagg/schema/internal';
+import { type DecodeOptions, decodeSums } from '@secagg/schema/internal/layout/decode';
+import { addRounds, decodeTotals, type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
 import { applyMinimums } from '../core/round/openings';
 
 /** The terms of a round to which every router contributes. */

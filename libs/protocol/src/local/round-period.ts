@@ -1,6 +1,6 @@
 /** Chooses the period of the coordinator class's next round (docs/design/adr/0335-periods-for-the-classes.md). */
 import { SecaggError } from '@secagg/schema';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { pastRounds } from '../core/coordinator/past-rounds';
 import { getClusterName } from './cluster-name';
 import { type LocalCoordinator, type RecentRounds } from './local-coordinator';

@@ -1,6 +1,8 @@
 /** Withholds what a result of the high-level API cannot support. */
 import { type ScreenedResult } from '@secagg/schema';
-import { addBounds, presentResult, selectResultKeys } from '@secagg/schema/internal';
+import { selectResultKeys } from '@secagg/schema/internal/layout/omit-watch-keys';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
 import { type OpenedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, roundEvidence } from '../core/result/published-result';
 

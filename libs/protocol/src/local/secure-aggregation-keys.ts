@@ -1,6 +1,7 @@
 /** Sets up the keys of a whole fleet and the parameters of its rounds. */
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
-import { checkFunction, DAY_MS } from '@secagg/schema/internal';
+import { checkFunction } from '@secagg/schema/internal/bytes';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { toClusterName } from './cluster-name';
 import { checkDecay } from './decay';

@@ -1,6 +1,6 @@
 /** The options of `createSecureAggregationKeys`, and the terms of the fleet that follow from them. */
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkOptions, type OptionList } from '@secagg/schema/internal';
+import { checkOptions, type OptionList } from '@secagg/schema/internal/options';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type LocalFleetOptions } from './local-fleet';
 

@@ -3,7 +3,7 @@
  * only times, so that no request decides whether a router contributes.
  */
 import { type RequestSignal, type RoundConfig, SecaggError } from '@secagg/schema';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { type LocalRouter } from './local-router';
 import { getShortestPeriod } from '../core/router/elapsed-period';
 import { getMaxDistanceMs } from './period-length';

@@ -1,6 +1,6 @@
 /** Explains an empty signal in words. The values come from withheld-diagnosis.ts. */
 import { type RoundConfig, type ScreenedResult } from '@secagg/schema';
-import { listMeasureNotes } from '@secagg/schema/internal';
+import { listMeasureNotes } from '@secagg/schema/internal/layout/measure-notes';
 import { type PublishedResult } from '../core/result/published-result';
 import { diagnoseEmptySignal, type Diagnosis, type Remedy } from './withheld-diagnosis';
 

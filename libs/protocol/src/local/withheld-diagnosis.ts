@@ -1,6 +1,8 @@
 /** Computes why a result has an empty signal, and the values that would produce one. */
 import { type RoundConfig, type ScreenedResult } from '@secagg/schema';
-import { DEFAULT_WITHHOLD_BELOW, findPresence, type PairMinimum } from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
 import { type PublishedResult } from '../core/result/published-result';
 import { getPresenceThreshold } from '../core/round/pair-minimum';
 

@@ -1,5 +1,6 @@
 /** The options from which a policy is planned. */
-import { type PrivacyUnit, type SignedLayout } from '@secagg/schema/internal';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { type PolicyTerms } from '../core/fleet/authority';
 import { type Owners } from '../core/fleet/recommended-terms';
 

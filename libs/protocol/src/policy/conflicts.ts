@@ -3,7 +3,7 @@
  * calls these features modes, and has the table of their conflicts. This module names each mode by the option that
  * selects it.
  */
-import { describeConflict, listConflicts, type Mode, MODE_NAMES, type Modes } from '@secagg/schema/internal';
+import { describeConflict, listConflicts, type Mode, MODE_NAMES, type Modes } from '@secagg/schema/internal/modes';
 
 const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   ...MODE_NAMES,

@@ -1,12 +1,10 @@
 /** States the privacy guarantee of a member. `secagg join` saves it, and the node updates it when the policy changes. */
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  buildSignedFields,
-  findPairQuota,
-  findScoreTarget,
-  type OwnLimits,
-  type PrivacyUnit,
-} from '@secagg/schema/internal';
+import { type OwnLimits } from '@secagg/schema/internal/layout/quotas';
+import { findScoreTarget } from '@secagg/schema/internal/layout/select-scores';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
+import { findPairQuota } from '@secagg/schema/internal/layout/signed-pairs';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { clusterBudget, protectionStatement } from '../core/round/budget';
 import { describeConsent, describePairs } from './describe-terms';

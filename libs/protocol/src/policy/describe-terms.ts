@@ -1,6 +1,6 @@
 /** Derives the texts for operators and members from the declarations of the terms. */
 import { type ClusterPolicy } from '@secagg/schema';
-import { type SignedPairs } from '@secagg/schema/internal';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { type ExpectedRound } from '../core/round/pair-minimum';
 import { TERM_LIST } from './all-terms';
 import { type Consent, type Member, type Optional, type Term } from './term';

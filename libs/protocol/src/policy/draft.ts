@@ -1,6 +1,6 @@
 /** The facts that `planPolicy` needs, and the draft on which the terms work. */
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { type createSignedLayout } from '@secagg/schema/internal';
+import { type createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type Owners } from '../core/fleet/recommended-terms';
 import { type ExpectedRound } from '../core/round/pair-minimum';
 import { type PolicyTerms } from '../core/fleet/authority';

@@ -4,7 +4,7 @@
  * that it includes the effects of one term on another.
  */
 import { createClusterHash } from '@secagg/schema';
-import { buildSignedFields } from '@secagg/schema/internal';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
 import * as fc from 'fast-check';
 import { type PolicyTerms } from '../core/fleet/authority';
 import { type PolicyChoices } from './choices';

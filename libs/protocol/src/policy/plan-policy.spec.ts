@@ -1,5 +1,5 @@
 import { createClusterHash } from '@secagg/schema';
-import { policyMessage } from '@secagg/schema/internal';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { createAuthority, signPolicy } from '../core/fleet/authority';
 import { getFlag, OPTION_TERMS } from './all-terms';
 import { listChanges, warnAboutChanges } from './describe-terms';

@@ -1,12 +1,12 @@
 /** Plans the next policy from the declarations of its terms, for the command and for the aggregator classes. */
 import { type ClusterHash, type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import {
-  createSignedLayout,
-  getModes,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
   SIGNED_ROUND_VERSION,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { getModes } from '@secagg/schema/internal/modes';
 import { clusterTerms, type PolicyTerms, policyTerms } from '../core/fleet/authority';
 import { DEFAULT_OWNERS } from '../core/fleet/recommended-terms';
 import { TERM_LIST } from './all-terms';

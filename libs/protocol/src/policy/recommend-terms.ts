@@ -1,6 +1,10 @@
 /** Reports the defaults of the declared terms, for the fleets that tests and studies sign themselves. */
 import { type ClusterHash } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
+import {
+  LAYOUT_V2_ROUND_VERSION,
+  PAIRS_ROUND_VERSION,
+  SIGNED_ROUND_VERSION,
+} from '@secagg/schema/internal/messages/round';
 import {
   type FleetChoices,
   type Owners,

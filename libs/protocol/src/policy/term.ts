@@ -3,7 +3,8 @@
  * `terms`. They only decide the signed values and their texts. The roles enforce a signed term on their own.
  */
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PrivacyUnit, type SignedPairs } from '@secagg/schema/internal';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import type * as z from 'zod';
 import { type Owners } from '../core/fleet/recommended-terms';
 import { type ExpectedRound } from '../core/round/pair-minimum';

@@ -1,5 +1,5 @@
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import {
   getReliedTerms,
   listTermsNeedingConsent,

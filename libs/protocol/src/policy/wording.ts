@@ -1,6 +1,7 @@
 /** Formats the values that the texts of several terms share. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { type ClusterPolicy } from '@secagg/schema';
 import * as z from 'zod';
 import { clusterBudget } from '../core/round/budget';

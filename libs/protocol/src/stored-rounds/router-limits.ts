@@ -2,7 +2,8 @@
  * Checks the announcement of a stored round whose proofs have limits per router (docs/design/annex.md, "Checks with
  * limits per router"). `checkInputTerms` runs checks 1 and 4 to 6, which signed pairs share.
  */
-import { type InputTerms, verifiedRequestNorm } from '@secagg/crypto/internal';
+import { verifiedRequestNorm } from '@secagg/crypto/internal/stored-rounds/router-bounds';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 
 /** Yields each condition with the problem to report if it is not met. Each one may rely on the earlier ones. */

@@ -3,7 +3,7 @@
  *
  * A sampled Gaussian has no useful zCDP bound, so the charge is one rho that covers every real Rényi order up to 12.
  */
-import { amplifiedUnits, type Sampling } from '@secagg/dp-noise/internal';
+import { amplifiedUnits, type Sampling } from '@secagg/dp-noise/internal/stored-rounds/sampling';
 import { type RoundConfig } from '@secagg/schema';
 
 /** The denominator of `sampling_ppm`. */

@@ -1,6 +1,7 @@
 /** Reads a ledger that contains the charges of sampled rounds, which convert to epsilon differently. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { sampledWindowEpsilon, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { sampledWindowEpsilon } from '@secagg/dp-noise/internal/stored-rounds/sampling';
 import { type RoundConfig } from '@secagg/schema';
 import { type SampledRounds } from '../core/round/budget';
 import { unamplifiedUnits } from '../core/round/privacy';

@@ -1,4 +1,5 @@
-import { createSignedLayout, buildSampledFields } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { buildSampledFields } from '@secagg/schema/internal/stored-rounds/sampled-fields';
 import { type Changes, createRound } from '../../test/support/altered-announcement';
 
 const policy = { protocol_versions: [1, 2, 3, 4] };

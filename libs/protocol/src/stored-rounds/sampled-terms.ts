@@ -1,7 +1,8 @@
 /** The rules that a stored sampled round must meet (docs/design/annex.md, "Sampled rounds"). */
-import { coversSampledRounds, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { coversSampledRounds } from '@secagg/dp-noise/internal/stored-rounds/sampling';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal/messages/round';
 import { allowsVersion, type FleetView } from '../core/fleet/fleet-view';
 import { clusterBudget } from '../core/round/budget';
 import { createPolicyCheck, withNoise } from '../core/round/privacy';

@@ -1,7 +1,10 @@
 /** Creates rounds with several groups, which the product only reads, for the specs of their readers. */
 import { type Combination, type RoundConfig } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
-import { announceRound, type LocalFleet, type RoundPlan, signDocument, verifyAnnouncement } from '../../src/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { announceRound, type RoundPlan } from '../../src/core/coordinator/announce-round';
+import { verifyAnnouncement } from '../../src/core/round/verified-round';
+import { signDocument } from '../../src/core/wire/documents';
+import { type LocalFleet } from '../../src/local/local-fleet';
 
 export interface GroupedPlan extends Omit<RoundPlan, 'round' | 'cluster'> {
   readonly groups?: number;

@@ -1,16 +1,16 @@
 /** Creates a sampled round for tests of the code that reads stored ones. The product announces no such round. */
 import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { amplifiedUnits } from '@secagg/dp-noise/internal';
+import { amplifiedUnits } from '@secagg/dp-noise/internal/stored-rounds/sampling';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  buildSampledFields,
-  getRoundVersion,
-  layoutDimension,
-  requestNorm,
-  requiredWordBits,
-  roundConfigMessage,
-} from '@secagg/schema/internal';
-import { announceRound, type LocalFleet, noiseStdDevUnits, signDocument, verifyAnnouncement } from '../../src/internal';
+import { layoutDimension, requiredWordBits } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { getRoundVersion, roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { buildSampledFields } from '@secagg/schema/internal/stored-rounds/sampled-fields';
+import { announceRound } from '../../src/core/coordinator/announce-round';
+import { noiseStdDevUnits } from '../../src/core/round/privacy';
+import { verifyAnnouncement } from '../../src/core/round/verified-round';
+import { signDocument } from '../../src/core/wire/documents';
+import { type LocalFleet } from '../../src/local/local-fleet';
 import { type GroupedPlan } from './announce-groups';
 
 /** Lets the second auditor, which has other rounding errors, accept a round at the policy's limit. */

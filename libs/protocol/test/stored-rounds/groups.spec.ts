@@ -2,7 +2,10 @@
  * Groups are summed and opened separately, groups that are too small are left out, and no party can choose its group.
  */
 import { type PartyId } from '@secagg/schema';
-import { groupOf, LocalFleet, type LocalRouter, roundCost } from '../../src/internal';
+import { roundCost } from '../../src/core/round/privacy';
+import { groupOf } from '../../src/core/round/verified-round';
+import { LocalFleet } from '../../src/local/local-fleet';
+import { type LocalRouter } from '../../src/local/local-router';
 import { drawGroups, inGroups, now, quietFleet, random, Scenario } from '../support/scenario';
 
 const full = (groups: LocalRouter[][]): LocalRouter[][] => groups.filter((group) => group.length >= 3);

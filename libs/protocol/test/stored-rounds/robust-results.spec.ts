@@ -5,13 +5,14 @@
  */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { type Combination, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { uniform } from '@secagg/test-support/random';
 import { type AuditedRound, auditTranscript } from '../../src';
 import { combineGroups } from '../../src/stored-rounds/groups/combine';
 import { examineGroups } from '../../src/stored-rounds/groups/examine';
-import { publishedResultBytes } from '../../src/core/result/published-result';
-import { LocalFleet, publishedResult, runCommittee } from '../../src/internal';
+import { publishedResult, publishedResultBytes } from '../../src/core/result/published-result';
+import { LocalFleet } from '../../src/local/local-fleet';
+import { runCommittee } from '../../src/local/local-member';
 import { announceGroups } from './announce-groups';
 import { pooled, RoundSimulator, routerName, type SimulatedRound } from './round-simulator';
 import { lies, type Lie, type Signals, Traffic, encodeVector } from '../support/routing-traffic';

@@ -2,7 +2,8 @@
 import { type PartyId, type RewardSignal, type RoundConfig } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type GroupSums } from '../../src/accountability/plausibility';
-import { groupOf, noiseVariance } from '../../src/internal';
+import { noiseVariance } from '../../src/core/round/privacy';
+import { groupOf } from '../../src/core/round/verified-round';
 import { type Lie, type Signals, type Traffic, encodeVector } from '../support/routing-traffic';
 
 export interface SimulatedRound {

@@ -1,16 +1,20 @@
 /** Creates rounds whose proofs have limits per router. The product only verifies such rounds. */
-import { type InputTerms, verifiedRequestNorm, verifiedWordBits } from '@secagg/crypto/internal';
+import { verifiedRequestNorm } from '@secagg/crypto/internal/stored-rounds/router-bounds';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterPolicy, type RoundConfig, type RoundNumber } from '@secagg/schema';
-import { layoutDimension, requiredWordBits, roundConfigMessage } from '@secagg/schema/internal';
+import { layoutDimension, requiredWordBits } from '@secagg/schema/internal/layout/layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { coarsenFields, createProver } from '../../../crypto/test/support/router-limit-prover';
 import { planRound } from '../../src/core/coordinator/announce-round';
 import { epochInForce } from '../../src/core/coordinator/epochs';
 import { type VerifiedEpoch } from '../../src/core/epoch/verified-epoch';
 import { noiseStdDevUnits } from '../../src/core/round/privacy';
-import { verifyAnnouncement } from '../../src/core/round/verified-round';
+import { type VerifiedRound, verifyAnnouncement } from '../../src/core/round/verified-round';
 import { readInputTerms } from '../../src/core/verified-inputs/terms';
-import { type LocalFleet, signDocument, type VerifiedRound } from '../../src/internal';
+import { signDocument } from '../../src/core/wire/documents';
+import { type LocalFleet } from '../../src/local/local-fleet';
 import { type GroupedPlan } from './announce-groups';
 
 /** Announces the first round of a fleet whose policy has `verified_inputs`. Routers can contribute to the result. */

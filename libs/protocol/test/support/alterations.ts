@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 
 /**
  * Returns one copy of a value for each of its fields, in which only that field differs. It also alters each field of

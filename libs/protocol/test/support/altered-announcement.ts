@@ -1,7 +1,9 @@
 /** Announces a valid round, and checks it again after changes to the announcement, the policy or the router. */
 import { type ClusterPolicy, type FleetPolicy, type RoundConfig } from '@secagg/schema';
-import { getRoundVersion, roundConfigMessage } from '@secagg/schema/internal';
-import { type LocalFleetOptions, type RoundPlan, signDocument } from '../../src/internal';
+import { getRoundVersion, roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { type RoundPlan } from '../../src/core/coordinator/announce-round';
+import { signDocument } from '../../src/core/wire/documents';
+import { type LocalFleetOptions } from '../../src/local/local-fleet';
 import { type FleetView } from '../../src/core/fleet/fleet-view';
 import { verifyAnnouncement } from '../../src/core/round/verified-round';
 import { checkRound } from '../../src/core/router/check-round';

@@ -1,6 +1,9 @@
 /** Generates changes to every field of an announcement, as a malicious coordinator could sign them. */
 import { type RoundConfig, type RoundLayout } from '@secagg/schema';
-import { buildWatchKeys, defaultFields, getRoundVersion, requestNorm } from '@secagg/schema/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { getRoundVersion } from '@secagg/schema/internal/messages/round';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import * as fc from 'fast-check';
 
 /** Maps a field's planned value to its new one. The result may violate the schema. */

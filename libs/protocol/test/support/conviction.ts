@@ -1,5 +1,5 @@
 import { misbehaviourKey } from '../../src/core/coordinator/standing';
-import { type CoordinatorState } from '../../src/internal';
+import { type CoordinatorState } from '../../src/core/coordinator/state';
 
 /**
  * Records that a router is proven to have sent an invalid input, without the cost of a round with proofs.

@@ -1,21 +1,20 @@
 /** A decided round of any size, built without encryption from headers and one member's signed report and vote. */
 import { signMessage } from '@secagg/crypto';
-import { merkleRoot } from '@secagg/crypto/internal';
+import { merkleRoot } from '@secagg/crypto/internal/transcript/merkle';
 import { type ContributionHeader, type Decision, type PartyId, type Signed } from '@secagg/schema';
-import { headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
-import { deriveSet, readyBody } from '../../src/core/round/decision';
+import { headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import {
   bitOf,
   type CheckedHeader,
-  decidedList,
-  type DecidedList,
-  groupOf,
+  deriveSet,
   headerHash,
-  signDocument,
+  readyBody,
   type VerifiedDecision,
-  type VerifiedRound,
   verifyDecision,
-} from '../../src/internal';
+} from '../../src/core/round/decision';
+import { decidedList, type DecidedList } from '../../src/accountability/proofs/inclusion-proof';
+import { groupOf, type VerifiedRound } from '../../src/core/round/verified-round';
+import { signDocument } from '../../src/core/wire/documents';
 import { getVoteSecret } from './malicious-member';
 import { quietFleet, Scenario } from './scenario';
 

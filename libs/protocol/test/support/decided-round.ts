@@ -1,7 +1,7 @@
 /** A decided round of a 2-of-4 committee, with the keys that are needed to sign altered copies of its messages. */
 import { type Message, type Signed } from '@secagg/schema';
-import { memberViewsMessage, proposalMessage } from '@secagg/schema/internal';
-import { signDocument } from '../../src/internal';
+import { memberViewsMessage, proposalMessage } from '@secagg/schema/internal/messages/round';
+import { signDocument } from '../../src/core/wire/documents';
 import { getVoteSecret } from './malicious-member';
 import { decidedBy, getMemberIndex, openedBy } from './open-round';
 import { quietFleet, Scenario } from './scenario';

@@ -1,6 +1,6 @@
 /** Digests arbitrary state, so that tests can compare it cheaply after every call. */
 import { hash } from 'node:crypto';
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 
 /**
  * Returns a digest that is equal for equal content. It ignores the order of object keys, map entries and set entries,

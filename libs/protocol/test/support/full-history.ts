@@ -2,7 +2,8 @@
  * Round parameters for a history that exercises everything: two epochs, bad boxes, false reports, an abort, new
  * documents and an undecided round.
  */
-import { type LocalFleet, type LocalRouter } from '../../src/internal';
+import { type LocalFleet } from '../../src/local/local-fleet';
+import { type LocalRouter } from '../../src/local/local-router';
 import { MaliciousMember } from './malicious-member';
 import { distribute, nextDocuments } from './rosters';
 import { catchCode, drawGroups, now, random, Scenario } from './scenario';

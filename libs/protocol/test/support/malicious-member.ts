@@ -11,9 +11,17 @@ import {
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
-import { type Answer, answerBodyMessage, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import {
+  type Answer,
+  answerBodyMessage,
+  answerMessage,
+  reportMessage,
+  voteBodyMessage,
+} from '@secagg/schema/internal/messages/round';
 import { signMessage } from '@secagg/crypto';
-import { type LocalCoordinator, type LocalMember, signDocument } from '../../src/internal';
+import { signDocument } from '../../src/core/wire/documents';
+import { type LocalCoordinator } from '../../src/local/local-coordinator';
+import { type LocalMember } from '../../src/local/local-member';
 import { type Work } from './scenario';
 
 type Lies = Partial<

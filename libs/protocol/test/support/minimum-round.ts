@@ -1,14 +1,14 @@
 /** A round with a minimum of three routers per pair, in which five routers use the models to different degrees. */
-import { type Forgery, unpack } from '@secagg/crypto/internal';
+import { unpack } from '@secagg/crypto/internal/pad/words';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { type Bytes } from '@secagg/schema';
-import { accumulate, createSignedLayout } from '@secagg/schema/internal';
-import {
-  buildContribution,
-  type LocalFleet,
-  type LocalRouter,
-  publishedResult,
-  type VerifiedPresence,
-} from '../../src/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { publishedResult } from '../../src/core/result/published-result';
+import { type VerifiedPresence } from '../../src/core/round/openings';
+import { buildContribution } from '../../src/core/router/contribute';
+import { type LocalFleet } from '../../src/local/local-fleet';
+import { type LocalRouter } from '../../src/local/local-router';
 import { now, plan, quietFleet, random, Scenario, type Work } from './scenario';
 
 export const REQUESTS = 40;

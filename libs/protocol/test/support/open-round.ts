@@ -3,8 +3,10 @@
  * bypassing its own safeguards.
  */
 import { type MemberIndex } from '@secagg/schema';
-import { decisionMessage, type MemberView, memberViewsMessage } from '@secagg/schema/internal';
-import { decidedSet, type LocalMember, openViews, type OpenedViews } from '../../src/internal';
+import { decisionMessage, type MemberView, memberViewsMessage } from '@secagg/schema/internal/messages/round';
+import { openViews, type OpenedViews } from '../../src/core/member/check-views';
+import { decidedSet } from '../../src/core/member/vote';
+import { type LocalMember } from '../../src/local/local-member';
 import { type Scenario } from './scenario';
 
 export const getMemberIndex = (scenario: Scenario, member: LocalMember): MemberIndex =>

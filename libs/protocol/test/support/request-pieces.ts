@@ -1,12 +1,8 @@
 /** Requests all pieces of a member, as a malicious coordinator would. */
 import { type AnswerBody, type Decision, type Transcript, transcriptMessage } from '@secagg/schema';
-import {
-  answerBodyMessage,
-  decisionMessage,
-  epochCertificateMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { answerBodyMessage, decisionMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
 import { checkOf } from '../../src/core/checks/check';
 import { type CommitteeDesk } from '../../src/local/local-member';
 import { type MinimumRound } from './minimum-round';

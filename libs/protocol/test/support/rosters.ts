@@ -1,15 +1,10 @@
 /** Changes to apply when a local fleet's authority signs new documents. */
 import { type Certificate, type FleetPolicy, type PartyId } from '@secagg/schema';
-import { type HandOver } from '@secagg/schema/internal';
-import {
-  type Authority,
-  type FleetDocuments,
-  issueCertificate,
-  type LocalFleet,
-  signPolicy,
-  signRoster,
-  updateFleet,
-} from '../../src/internal';
+import { type HandOver } from '@secagg/schema/internal/messages/fleet';
+import { type Authority, issueCertificate, signPolicy, signRoster } from '../../src/core/fleet/authority';
+import { type FleetDocuments } from '../../src/core/fleet/fleet-view';
+import { updateFleet } from '../../src/core/fleet/update-fleet';
+import { type LocalFleet } from '../../src/local/local-fleet';
 import { now } from './scenario';
 
 export interface Changes {

@@ -4,7 +4,7 @@
  */
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { encodeSignal } from '@secagg/schema/internal';
+import { encodeSignal } from '@secagg/schema/internal/layout/encode';
 
 export type Signals = Record<string, RewardSignal>;
 

@@ -1,17 +1,13 @@
 /** A scenario is an open round of a `LocalFleet`, in which each router sends a distinguishable vector. */
 import { type RandomBytes, type RoundConfig, SecaggError, type Transcript } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { type AuditedRound, auditTranscript } from '../../src';
-import {
-  groupOf,
-  LocalFleet,
-  type LocalCoordinator,
-  type LocalFleetOptions,
-  type LocalRouter,
-  roundOf,
-  type RoundState,
-} from '../../src/internal';
+import { roundOf, type RoundState } from '../../src/core/coordinator/state';
+import { groupOf } from '../../src/core/round/verified-round';
+import { type LocalCoordinator } from '../../src/local/local-coordinator';
+import { LocalFleet, type LocalFleetOptions } from '../../src/local/local-fleet';
+import { type LocalRouter } from '../../src/local/local-router';
 import { announceGroups, type GroupedPlan } from '../stored-rounds/announce-groups';
 
 /** The fixed start time of every scenario. */

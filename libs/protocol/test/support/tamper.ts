@@ -1,7 +1,7 @@
 /** A decoded contribution that tests can alter and reassemble. */
 import { type Contribution, type ContributionHeader } from '@secagg/schema';
-import { contributionMessage, headerMessage } from '@secagg/schema/internal';
-import { signDocument } from '../../src/internal';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal/messages/round';
+import { signDocument } from '../../src/core/wire/documents';
 import { boxDigest, ciphertextDigest, commitmentsDigest } from '../../src/core/wire/bindings';
 
 export interface Parts extends Omit<Contribution, 'header'> {

@@ -3,7 +3,9 @@
  * does not examine these parts, so that they accept the results of other releases.
  */
 import { type KeyDetails, type Withheld } from '@secagg/schema';
-import { CONTINUOUS_MEASURES, SIGNAL_MEASURES, percentileShape, spansSchema } from '@secagg/schema/internal';
+import { percentileShape } from '@secagg/schema/internal/layout/model-profiles';
+import { spansSchema } from '@secagg/schema/internal/layout/served-spans';
+import { CONTINUOUS_MEASURES, SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
 import * as z from 'zod';
 import { publishedSignalSchema, robustReportShape } from './published-signal';
 

@@ -1,13 +1,11 @@
 /** The aggregated signal, as served by both the coordinator and the node. */
 import { type KeyDetails, RewardSignal, type Withheld } from '@secagg/schema';
-import {
-  createSignalSchema,
-  listPublishedKeys,
-  MAX_LAYOUT_KEYS,
-  modelProfileSchema,
-  olderValuesSchema,
-  pairProfileSchema,
-} from '@secagg/schema/internal';
+import { listPublishedKeys } from '@secagg/schema/internal/layout/displayed-values';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { modelProfileSchema } from '@secagg/schema/internal/layout/model-profiles';
+import { olderValuesSchema } from '@secagg/schema/internal/layout/older-values';
+import { pairProfileSchema } from '@secagg/schema/internal/layout/pair-profiles';
+import { createSignalSchema } from '@secagg/schema/internal/signal/signal';
 import * as z from 'zod';
 import { signalStatusSchema } from './signal-status';
 import { routerPrivacySchema, samplingSchema } from './shared-status';

@@ -1,5 +1,5 @@
 /** The regression report, as served by both the coordinator and the node. */
-import { regressionReportSchema } from '@secagg/schema/internal';
+import { regressionReportSchema } from '@secagg/schema/internal/regression-report';
 import * as z from 'zod';
 
 export const fleetRegressionsSchema = z.object({

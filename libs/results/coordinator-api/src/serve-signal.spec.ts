@@ -1,13 +1,9 @@
 import { type RoundLayout } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  defaultFields,
-  type PoolableRound,
-  type StoredRound,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { type PoolableRound, type StoredRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type PublishedSignal, publishedSignalSchema } from './published-signal';
 import { serveSignal } from './serve-signal';
 

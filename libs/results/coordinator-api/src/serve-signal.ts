@@ -1,20 +1,20 @@
 /** Builds the response of the signal routes, so that the node and the coordinator serve the same values. */
+import { type DecodeOptions } from '@secagg/schema/internal/layout/decode';
+import { profileModels } from '@secagg/schema/internal/layout/model-profiles';
+import { listOlderValues } from '@secagg/schema/internal/layout/older-values';
+import { profilePairs } from '@secagg/schema/internal/layout/pair-profiles';
 import {
-  addBounds,
   addRounds,
-  type DecodeOptions,
   decodeTotals,
   hasSums,
-  isClosed,
-  listMissingRounds,
-  listOlderValues,
   type PoolableRound,
-  presentResult,
-  profileModels,
-  profilePairs,
   selectPoolable,
   type StoredRound,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/pool-rounds';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
+import { listMissingRounds } from '@secagg/schema/internal/layout/spans';
 import { type PublishedSignal } from './published-signal';
 
 export function buildHeader(cluster: string, rounds: readonly PoolableRound[]): DecodeOptions['header'] {

@@ -16,7 +16,7 @@
  * The inflation is that of a long sum of a first-order autoregressive series with the autocorrelation r, which is
  * clamped to the range from 0 to `MAX_AUTOCORRELATION`. For success rates, `MAX_EXTRA_SUCCESS_SD` also caps `extra`.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import {
   addTotals,
   getNoiseVariance,

@@ -1,5 +1,6 @@
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { buildRegressionReport } from './report';
 import { buildTables } from './series';
 import { type RoundSummary, summariseRound } from './summary';

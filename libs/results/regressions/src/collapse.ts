@@ -8,7 +8,7 @@
  * - No round of the window has more than half of the usual requests.
  * - Even allowing for noise, the window has less than a fifth of the usual requests per round.
  */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { formatRound, poolStrata } from './estimates';
 import { type Table } from './series';
 import { addTotals, type Points, type Totals } from './totals';

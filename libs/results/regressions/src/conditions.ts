@@ -1,5 +1,5 @@
 /** Declares the conditions that nodes and the coordinator both derive from a regression report. */
-import { type Actor, defineCondition } from '@secagg/conditions';
+import { type Actor, defineCondition } from '@secagg/conditions/condition';
 
 interface Facts {
   readonly detail: string;

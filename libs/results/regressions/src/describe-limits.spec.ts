@@ -1,4 +1,4 @@
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { describeDetection, describeModelLimits } from './describe-limits';
 
 /** Every measure has the current value 2, so a latency's limit of 3 is 150%. */

@@ -1,5 +1,5 @@
 /** States the smallest change of each measure that raises an alarm, for the fleet or for one model. */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { MEASURE_NOUNS } from './describe';
 import { toPoints } from './plan';
 import { type Measure } from './totals';

@@ -1,5 +1,5 @@
 /** The sentences that the pages, `secagg status` and the demo share. */
-import { type MemberChange, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { type MemberChange, type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
 
 export const MEASURE_NOUNS = {
   comparison: 'net win rate',

@@ -4,7 +4,9 @@
  * One task in one round is often mostly noise, so an estimate adds as many rounds as a useful interval needs. A model's
  * total also adds its tasks.
  */
-import { clamp, isLowerBound, type RegressionReport } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { isLowerBound } from '@secagg/schema/internal/layout/mean-sums';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
 import {

@@ -1,5 +1,5 @@
 /** Updates a service's report as rounds arrive, in any order, so that every party reaches the same result. */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { buildRegressionReport } from './report';
 import { sortRounds } from './series';
 import { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';

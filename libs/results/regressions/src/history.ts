@@ -1,5 +1,5 @@
 /** Converts a trend to columns, which are a fifth of its size in JSON. The pages poll the report. */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type Series } from './estimates';
 
 export type PairSeries = NonNullable<RegressionReport['pairs']>[number]['measures'][number];

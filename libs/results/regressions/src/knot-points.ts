@@ -5,7 +5,7 @@
  * the mean. Every round is read at the same knots, because a change in the selection would look like a change in
  * latency.
  */
-import { KNOTS, selectKnots, sumKnots } from '@secagg/schema/internal';
+import { KNOTS, selectKnots, sumKnots } from '@secagg/schema/internal/layout/histogram';
 import { type KnotColumn } from './summary';
 import { type Points, type Totals } from './totals';
 import { WINDOWS } from './windows';

@@ -4,7 +4,7 @@
  * On recorded workloads of six gateways, requiring half a knot cut false alarms from 1.9 to 0.7 a month, and reported
  * doublings from 76% to 73%. No other threshold was tried.
  */
-import { KNOTS } from '@secagg/schema/internal';
+import { KNOTS } from '@secagg/schema/internal/layout/histogram';
 import { addTotals, hasTraffic, type Points } from './totals';
 
 /** Knots double, so half a knot is a rise of about 40%. */

@@ -3,12 +3,11 @@
  * (docs/design/adr/0287). Members send different prompts, so such a change can move the values of an unchanged model.
  */
 import {
-  DAY_MS,
   type MemberChange,
   type MemberHistory,
-  MINUTE_MS,
   type RegressionReport,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/regression-report';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 /** One missed round is never a change. */
 const MIN_ABSENT_ROUNDS = 2;

@@ -1,5 +1,5 @@
 /** Estimates each model–task pair on its own, because a model's total changes with its mix of tasks. */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type Episode, getChangedRound } from './episode';
 import { estimateSeries } from './estimates';
 import { type PairSeries, toPairSeries } from './history';

@@ -6,7 +6,8 @@
  * A running fleet takes the standard error from its baseline. A planned fleet takes it from assumed traffic.
  */
 import { type FieldSpec } from '@secagg/schema';
-import { DAY_MS, toComparisonField } from '@secagg/schema/internal';
+import { toComparisonField } from '@secagg/schema/internal/layout/fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Baseline, countBaselineRequests, fitBaseline } from './baseline';
 import { getMinError } from './fall';
 import { getRequiredErrors, getThreshold } from './score';

@@ -1,6 +1,6 @@
 /** Converts a report into the status and the conditions that nodes and the coordinator both show. */
-import { type Actor, type Condition } from '@secagg/conditions';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type Actor, type Condition } from '@secagg/conditions/condition';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { historyIncomplete, modelRegressed, trafficCollapsed } from './conditions';
 import { describeCollapses, describeRegression } from './describe';
 import { describeDetection } from './describe-limits';

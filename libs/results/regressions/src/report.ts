@@ -1,5 +1,8 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
-import { clamp, isLowerBound, compareKeys, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { isLowerBound } from '@secagg/schema/internal/layout/mean-sums';
+import { type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { compareKeys } from '@secagg/schema/internal/signal/key';
 import { findCollapse } from './collapse';
 import { measureCurrentFall } from './current-fall';
 import { belongsTo, type Episode, findPosition, getChangedRound, readHealthyStrata } from './episode';

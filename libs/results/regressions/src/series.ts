@@ -1,5 +1,6 @@
 /** Arranges recent rounds into one time series for each model and measure. */
-import { isWatchKey, parseWatchKeys, splitKey } from '@secagg/schema/internal';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { isWatchKey, parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { listStarts, spreadCarried } from './carried-points';
 import { type ColumnSource, parseColumnSource } from './column-settings';
 import { readKnotPoints } from './knot-points';

@@ -1,22 +1,19 @@
 /** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
+import { isPlaceholder } from '@secagg/schema/internal/layout/decode';
 import {
   carriesTotals,
-  createMeanReader,
-  findHistogram,
   findScoreLimit,
   getDenominator,
-  isClosed,
-  isMeasureClosed,
-  isPlaceholder,
-  isWatchKey,
-  type MeanSums,
   omitsFailedLatencies,
-  readKnotCounts,
-  type RoundSpans,
   separatesComparisons,
   toComparisonField,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/fields';
+import { findHistogram, readKnotCounts } from '@secagg/schema/internal/layout/histogram';
+import { createMeanReader, type MeanSums } from '@secagg/schema/internal/layout/mean-sums';
+import { isClosed, isMeasureClosed } from '@secagg/schema/internal/layout/presence';
+import { type RoundSpans } from '@secagg/schema/internal/layout/spans';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { formatKnotSettings, formatMeanSettings } from './column-settings';
 
 /** For each measure, the name of its field in the layout, and the name of its mean in a result. */

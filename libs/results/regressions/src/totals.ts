@@ -1,5 +1,7 @@
 /** Noisy totals, which can be added over rounds and tasks. Each request's value is scaled to the range from 0 to 1. */
-import { clamp, type ClippedCount, type Regression } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { type ClippedCount } from '@secagg/schema/internal/layout/mean-sums';
+import { type Regression } from '@secagg/schema/internal/regression-report';
 
 export type Measure = Regression['measure'];
 

@@ -1,5 +1,8 @@
-import { buildWatchKeys } from '@secagg/schema/internal';
-import { buildRegressionReport, describeDetection, describeRegression, summariseUnusedRound } from '../src';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { describeRegression } from '../src/describe';
+import { describeDetection } from '../src/describe-limits';
+import { buildRegressionReport } from '../src/report';
+import { summariseUnusedRound } from '../src/summary';
 import { createPair, createRequests, History } from './history';
 
 const NO_ALARM = { regressions: [], ended: [] };

@@ -1,5 +1,7 @@
-import { DAY_MS, DEFAULT_TASKS } from '@secagg/schema/internal';
-import { buildRegressionReport, estimateDetection } from '../src';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
+import { estimateDetection } from '../src/plan';
+import { buildRegressionReport } from '../src/report';
 import { createRequests, History } from './history';
 import { createLayout, planShareVariance } from './noisy-sums';
 

@@ -1,16 +1,15 @@
 import { splitSignalKey } from '@secagg/schema';
-import {
-  buildWatchKeys,
-  decodeSums,
-  HOUR_MS,
-  joinKey,
-  type RegressionReport,
-  regressionReportSchema,
-  type SignedLayout,
-  type FieldOptions,
-} from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type RegressionReport, regressionReportSchema } from '@secagg/schema/internal/regression-report';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { type FieldOptions } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
-import { buildRegressionReport, RETAINED_ROUNDS, type RoundSummary, summariseRound, trackRegressions } from '../src';
+import { buildRegressionReport } from '../src/report';
+import { type RoundSummary, summariseRound } from '../src/summary';
+import { RETAINED_ROUNDS, trackRegressions } from '../src/track';
 import { createLayout, createSignedRoundLayout, planShareVariance, type Rows, sumRows } from './noisy-sums';
 
 interface RoundOptions {

@@ -1,4 +1,4 @@
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { History } from './history';
 import { type Rows } from './noisy-sums';

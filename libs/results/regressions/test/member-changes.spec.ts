@@ -1,6 +1,7 @@
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { uniform } from '@secagg/test-support/random';
-import { addMemberChanges, buildMemberHistory, describeRegression, type RoundParticipants } from '../src';
+import { describeRegression } from '../src/describe';
+import { addMemberChanges, buildMemberHistory, type RoundParticipants } from '../src/member-changes';
 import { createRequests, History } from './history';
 
 const toTime = (index: number, hours = 6): string => new Date(index * hours * HOUR_MS).toISOString();

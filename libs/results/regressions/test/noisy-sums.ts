@@ -1,16 +1,15 @@
 /** Produces the sums that a round of a new fleet would publish, with continuous Gaussian noise rounded to integers. */
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import {
-  buildSignedFields,
   QUALITY_FIELD_OPTIONS,
   defaultFields,
-  encodeObservation,
-  layoutDimension,
-  requestNorm,
-  type SignedLayout,
   unitsPerRequest,
   type FieldOptions,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 
 /** The zCDP cost of a round at epsilon 0.5 and delta 10^-6. */
 const RHO = 0.00664152;

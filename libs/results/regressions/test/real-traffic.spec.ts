@@ -1,5 +1,6 @@
 /** Situations that steady, simulated traffic does not contain. */
-import { describeRegression, listRegressionConditions } from '../src';
+import { describeRegression } from '../src/describe';
+import { listRegressionConditions } from '../src/problems';
 import { createRequests, History } from './history';
 
 const EXACT = { isExact: true };

@@ -1,4 +1,5 @@
-import { buildRegressionReport, type RegressionState, trackRegressions } from '../src';
+import { buildRegressionReport } from '../src/report';
+import { type RegressionState, trackRegressions } from '../src/track';
 import { createRequests, History } from './history';
 
 /** Release d4c6b0b7 stored this state after task x slowed from 4 to 9 s. The current rule raises no such alarm. */

@@ -1,5 +1,5 @@
-import { createSignedLayout } from '@secagg/schema/internal';
-import { describeRegression } from '../src';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { describeRegression } from '../src/describe';
 import { createRequests, History } from './history';
 
 const withLimit = (maxScores?: number) => ({

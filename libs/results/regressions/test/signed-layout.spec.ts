@@ -1,4 +1,4 @@
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { createPair, createRequests, History } from './history';
 
 const SIGNED = { signed: createSignedLayout() };

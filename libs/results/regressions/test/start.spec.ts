@@ -1,4 +1,4 @@
-import { trackRegressions } from '../src';
+import { trackRegressions } from '../src/track';
 import { createPair, createRequests, History } from './history';
 
 const EXACT = { isExact: true };

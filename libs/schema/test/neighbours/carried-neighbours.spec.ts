@@ -1,7 +1,7 @@
 /** Searches for a request that moves several rounds with carried totals further than the norm of one round. */
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { type FieldSpec } from '../../src';
-import { requestNorm } from '../../src/internal';
+import { requestNorm } from '../../src/layout/request-norm';
 import { climb, type Terms } from './search';
 import { createSpanScorer, type SpanSearch, type Step } from './spans';
 

@@ -1,15 +1,10 @@
 /** Neighbours that consist of observations, through the node's selection and its two rules for scores. */
 import { type RewardObservation } from '../../src';
-import {
-  accumulate,
-  addExtraScores,
-  type DrawnRow,
-  findScoreLimit,
-  limitPresence,
-  removeExcessScores,
-  type ScoredRow,
-  selectRows,
-} from '../../src/internal';
+import { accumulate } from '../../src/layout/encode';
+import { findScoreLimit } from '../../src/layout/fields';
+import { limitPresence } from '../../src/layout/presence';
+import { type DrawnRow, selectRows } from '../../src/layout/select-rows';
+import { addExtraScores, removeExcessScores, type ScoredRow } from '../../src/layout/select-scores';
 import { type Choices, createRound, getFactor, KEY, PAIR, type Round, type Terms } from './search';
 
 type Row = DrawnRow & { readonly observation: RewardObservation };

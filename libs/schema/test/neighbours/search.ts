@@ -1,7 +1,8 @@
 /** A seeded hill climb over neighbouring inputs, which maximises the distance between their encoded vectors. */
 import { type Uniform } from '@secagg/test-support/random';
 import { type RoundLayout } from '../../src';
-import { buildSignedFields, createSignedLayout, requestNorm } from '../../src/internal';
+import { requestNorm } from '../../src/layout/request-norm';
+import { buildSignedFields, createSignedLayout } from '../../src/layout/signed-layout';
 
 export const PAIR = { model: 'a', task: 'general' };
 export const KEY = 'a:general';

@@ -1,13 +1,8 @@
 /** Neighbours that consist of precomputed signals, through the node's totals and their encoding. */
-import {
-  addTotals,
-  encodeAndReport,
-  findMaxRoundedEffect,
-  type PeriodTotals,
-  type SignalTotals,
-  sumRequestSignal,
-  sumRequestTotals,
-} from '../../src/internal';
+import { type PeriodTotals } from '../../src/layout/carried-totals';
+import { findMaxRoundedEffect, sumRequestTotals } from '../../src/layout/encode-totals';
+import { encodeAndReport } from '../../src/layout/signal-report';
+import { addTotals, type SignalTotals, sumRequestSignal } from '../../src/signal/totals';
 import { type Choices, createRound, getFactor, KEY, type Round, type Terms } from './search';
 
 export type SignalKind = 'exact' | 'rounded' | 'mixed';

@@ -1,13 +1,8 @@
 /** Neighbours over several rounds with carried totals, in which the coordinator chooses the outcomes and the spans. */
 import { type FieldSpec, type RoundConfig, SecaggError } from '../../src';
-import {
-  carryTotals,
-  findPresence,
-  listSpentValues,
-  omitSpentValues,
-  type RetainedTotals,
-  splitTotals,
-} from '../../src/internal';
+import { carryTotals, omitSpentValues, type RetainedTotals, splitTotals } from '../../src/layout/carried-totals';
+import { findPresence } from '../../src/layout/presence';
+import { listSpentValues } from '../../src/layout/spans';
 import { chooseEqualRows, chooseRowNeighbours } from './rows';
 import { type Choices, createRound, getFactor, type Round, type Terms } from './search';
 import { chooseSignalPeriods, type Period, type SignalKind } from './signals';

@@ -1,5 +1,7 @@
 import * as fc from 'fast-check';
-import { outlineProblem, type Remedy, renderCondition } from './index';
+import { type Remedy } from './condition';
+import { outlineProblem } from './outline';
+import { renderCondition } from './render';
 
 const outline = (detail: string, ...remedies: Remedy[]) =>
   outlineProblem(

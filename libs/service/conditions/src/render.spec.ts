@@ -1,4 +1,6 @@
-import { defineCondition, getVerdict, listProblems, type Reader, renderCondition } from './index';
+import { defineCondition } from './condition';
+import { listProblems, type Reader, renderCondition } from './render';
+import { getVerdict } from './verdict';
 
 const quote = (argument: string) => (argument.includes(' ') ? `'${argument}'` : argument);
 const member: Reader = { actors: ['node_owner'], quote };

@@ -1,5 +1,5 @@
 /** Declares the causes of a failed request to the coordinator. Responses are unsigned, so each is only a hint. */
-import { type ConditionType, defineCondition, type Remedy } from '@secagg/conditions';
+import { type ConditionType, defineCondition, type Remedy } from '@secagg/conditions/condition';
 import { settingName as named } from './settings/setting';
 
 const url = (): string => named('coordinatorUrl');

@@ -1,7 +1,7 @@
 /** Finds the cause of a failed request to the coordinator, and its remedies. */
-import { type Condition, type Remedy } from '@secagg/conditions';
+import { type Condition, type Remedy } from '@secagg/conditions/condition';
 import { type SecaggError } from '@secagg/schema';
-import { type RouterNodeReason } from '@secagg/schema/internal';
+import { type RouterNodeReason } from '@secagg/schema/internal/readiness';
 import { CONTACT_CONDITIONS } from './contact-conditions';
 import { certificateRevoked } from './fleet-conditions';
 

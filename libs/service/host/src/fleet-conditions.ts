@@ -1,6 +1,6 @@
 /** Declares the conditions of the fleet's documents, which nodes, coordinators and `secagg doctor` all report. */
-import { type Condition, defineCondition } from '@secagg/conditions';
-import { type NotReady } from '@secagg/schema/internal';
+import { type Condition, defineCondition } from '@secagg/conditions/condition';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 
 /** The service that has the condition. */
 interface Party {

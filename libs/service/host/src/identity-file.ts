@@ -2,9 +2,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, wipe } from '@secagg/crypto';
-import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
+import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { type PartyId } from '@secagg/schema';
-import { decodeHexKey, unlessRefused } from '@secagg/schema/internal';
+import { decodeHexKey } from '@secagg/schema/internal/key-text';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { findOwnerToCopy, renameDurably, writeAtomically } from './disk';
 import { exitCodes, HostFault } from './faults';
 import { fileFault, parseKey, readKeyFile } from './key-file';

@@ -1,6 +1,7 @@
 /** Decodes and parses the JSON of a request body. */
 import { SecaggError } from '@secagg/schema';
-import { checkJsonStructure, describeFirstIssue, missingFieldMessage, withoutNulls } from '@secagg/schema/internal';
+import { describeFirstIssue, missingFieldMessage, withoutNulls } from '@secagg/schema/internal/input';
+import { checkJsonStructure } from '@secagg/schema/internal/json-structure';
 import { JSONParser } from '@streamparser/json';
 import type * as z from 'zod';
 

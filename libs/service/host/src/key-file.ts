@@ -2,7 +2,7 @@
 import { chmodSync, closeSync, fstatSync, openSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SecaggError } from '@secagg/schema';
-import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
+import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal/key-text';
 import * as z from 'zod';
 import { createDirectories, isWindows, syncPath } from './disk';
 import { exitCodes, FileTooLargeError, toHostFault, HostFault, describeFileError } from './faults';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
 import { atRest } from '@secagg/crypto';
-import { sealIdentityKey } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { type PartyId } from '@secagg/schema';
 import {
   endStoreKeyChange,

@@ -4,7 +4,7 @@
  * how much a lost ledger had spent.
  */
 import { existsSync } from 'node:fs';
-import { type Predecessor, predecessorSchema } from '@secagg/schema/internal';
+import { type Predecessor, predecessorSchema } from '@secagg/schema/internal/messages/predecessor';
 import { writeAtomically } from './disk';
 import { fileFault } from './key-file';
 import { readPublicFile } from './public-files';

@@ -1,7 +1,7 @@
-import { loadAtRestImplementation } from '@secagg/crypto/internal';
+import { loadAtRestImplementation } from '@secagg/crypto/internal/implementation';
 import { logCryptoImplementation } from './log-crypto';
 
-jest.mock('@secagg/crypto/internal', () => ({
+jest.mock('@secagg/crypto/internal/implementation', () => ({
   loadSignatureImplementation: () => ({ library: 'node:crypto', fallbackReasons: ['first'] }),
   loadAtRestImplementation: jest.fn(async () => ({ library: '@noble/ciphers', fallbackReasons: ['first', 'second'] })),
 }));

@@ -1,4 +1,4 @@
-import { loadAtRestImplementation, loadSignatureImplementation } from '@secagg/crypto/internal';
+import { loadAtRestImplementation, loadSignatureImplementation } from '@secagg/crypto/internal/implementation';
 import { type Logger } from 'pino';
 import { STORE_KEY_VARIABLE } from './identity-file';
 import { type Environment } from './settings/read-settings';

@@ -1,6 +1,6 @@
 /** Logging shared by all services: rejections, failures, readiness and the freshness of fleet documents. */
 import { type SecaggError } from '@secagg/schema';
-import { type NotReady } from '@secagg/schema/internal';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import { type Logger } from 'pino';
 
 /**

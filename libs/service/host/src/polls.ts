@@ -1,5 +1,5 @@
 /** Derives a service's readiness from its recurring polls of the coordinator. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type SecaggError } from '@secagg/schema';
 import { CONTACT_CONDITIONS } from './contact-conditions';
 import { contactProblem } from './contact-problem';

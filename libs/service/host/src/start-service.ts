@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { SecaggError } from '@secagg/schema';
-import { type NotReady } from '@secagg/schema/internal';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import { type Logger } from 'pino';
 import type * as z from 'zod';
 import { toHostFault } from './faults';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sealIdentityKey } from '@secagg/crypto/internal';
+import { sealIdentityKey } from '@secagg/crypto/internal/at-rest';
 import { type PartyId } from '@secagg/schema';
 import { isWiped, traceMemory } from '@secagg/test-support/memory';
 import { random } from '@secagg/test-support/random';

@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { hashToken } from '@secagg/host';
+import { hashToken } from '@secagg/host/public-files';
 import { createAccess, rejectForeign, requireLogin } from './access';
 import { Logins } from './logins';
 

@@ -2,9 +2,10 @@
  * Calls a service's operations from the same process. A call runs the same handler as an HTTP request, so it has the
  * same validation, size limits, durability and metrics. It needs no login and is not subject to rate limits.
  */
-import { getErrorMessage, type Part } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
+import { type Part } from '@secagg/host/parts';
 import { SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { JSON_TYPE } from './content';
 import { type Call, type Operation, type Reply } from './operation';
 import { parseParameters } from './parameters';

@@ -1,4 +1,4 @@
-import { withoutNulls } from '@secagg/schema/internal';
+import { withoutNulls } from '@secagg/schema/internal/input';
 import Ajv from 'ajv/dist/2020';
 import * as z from 'zod';
 import { allowNulls, toJsonSchema } from './json-schema';

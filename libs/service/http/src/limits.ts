@@ -1,6 +1,6 @@
 /** Settings that limit the HTTP interface: concurrency, per-client rates and timeouts. */
-import { count } from '@secagg/host';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { count } from '@secagg/host/settings/setting';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 
 const MIB = 1024 * 1024;

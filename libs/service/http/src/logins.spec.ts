@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hashToken, type LoginEntry } from '@secagg/host';
+import { hashToken, type LoginEntry } from '@secagg/host/public-files';
 import { request } from 'undici';
 import { limitsSchema } from './limits';
 import { defineOperation, noContent } from './operation';

@@ -5,9 +5,10 @@
  * (docs/design/adr/0322-a-logout-is-stored.md), so a login needs no write, and a logout also ends a copied cookie.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
-import { hashToken, type LoginEntry, loginRoles } from '@secagg/host';
+import { hashToken, type LoginEntry, loginRoles } from '@secagg/host/public-files';
 import { SecaggError } from '@secagg/schema';
-import { checkJsonStructure, HOUR_MS } from '@secagg/schema/internal';
+import { checkJsonStructure } from '@secagg/schema/internal/json-structure';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { RateLimit } from './admission';
 import { json, describeReply } from './content';

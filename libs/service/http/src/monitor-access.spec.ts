@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type MonitorSettings } from '@secagg/host';
+import { type MonitorSettings } from '@secagg/host/monitor/monitor-token';
 import { pino } from 'pino';
 import { limitsSchema } from './limits';
 import { getMetrics } from './probes';

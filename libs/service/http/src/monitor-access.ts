@@ -5,16 +5,15 @@
  * loopback, so no caller and no series is exempt. The token is separate, because the gateway's token can also write.
  */
 import { timingSafeEqual } from 'node:crypto';
+import { getErrorMessage } from '@secagg/host/faults';
 import {
-  cacheUntilChanged,
-  getErrorMessage,
-  hashToken,
   locateMonitorToken,
   MONITOR_TOKEN_FILE,
   type MonitorSettings,
   readMonitorToken,
-  settingName,
-} from '@secagg/host';
+} from '@secagg/host/monitor/monitor-token';
+import { cacheUntilChanged, hashToken } from '@secagg/host/public-files';
+import { settingName } from '@secagg/host/settings/setting';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { readBearerToken } from './logins';

@@ -1,5 +1,6 @@
 import { describe as describeOperations } from './openapi';
-import { reportMessage, roundStatusMessage } from '@secagg/schema/internal';
+import { reportMessage } from '@secagg/schema/internal/messages/round';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
 import * as z from 'zod';
 import { cbor, json, describeReply, signedCbor } from './content';
 import { noContent, type Operation } from './operation';

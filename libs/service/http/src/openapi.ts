@@ -1,6 +1,7 @@
 /** Generates an OpenAPI 3.1 document from a list of operations and their schemas. */
 import { type ProblemCode } from '@secagg/schema';
-import { problems, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { problems } from '@secagg/schema/internal/problems';
 import * as z from 'zod';
 import { type Content, type Described, json, protobuf, describeReply } from './content';
 import { allowNulls, type Side, toJsonSchema } from './json-schema';

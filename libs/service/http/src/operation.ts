@@ -2,9 +2,9 @@
  * Declares an HTTP operation: the schemas of its parameters and bodies, its responses, its OpenAPI description and its
  * handler.
  */
-import { type LoginRole } from '@secagg/host';
+import { type LoginRole } from '@secagg/host/public-files';
 import { type Message, type SecaggError, type Signed } from '@secagg/schema';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import type * as z from 'zod';
 import { CBOR_TYPE, type Content, JSON_TYPE, type ReplyContent } from './content';
 

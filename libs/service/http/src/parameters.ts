@@ -1,6 +1,8 @@
 /** Schemas and parsers for path and query parameters. */
 import { type MemberIndex, type RoundNumber, SecaggError } from '@secagg/schema';
-import { clusterHash, DAY_MS, maxCommittee, missingFieldMessage, partyId } from '@secagg/schema/internal';
+import { missingFieldMessage } from '@secagg/schema/internal/input';
+import { clusterHash, maxCommittee, partyId } from '@secagg/schema/internal/messages/fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { type Parameters } from './operation';
 

@@ -1,6 +1,6 @@
 /** The health, readiness and metrics endpoints that all services share. */
 import { SecaggError } from '@secagg/schema';
-import { type NotReady } from '@secagg/schema/internal';
+import { type NotReady } from '@secagg/schema/internal/readiness';
 import * as z from 'zod';
 import { json, describeReply, text } from './content';
 import { type Call, defineOperation, jsonReply, type Operation } from './operation';

@@ -1,5 +1,5 @@
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { asSecaggError, problemReply } from './problem';
 
 const parseBody = (error: SecaggError): Record<string, unknown> =>

@@ -1,8 +1,8 @@
 /** Converts errors to HTTP problem details (RFC 9457). No other module does this. */
 import { type ServerResponse } from 'node:http';
-import { isDiskFault } from '@secagg/host';
+import { isDiskFault } from '@secagg/host/faults';
 import { SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { NO_STORE } from './cache-control';
 import { type Reply } from './operation';
 

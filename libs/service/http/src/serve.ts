@@ -2,9 +2,9 @@
  * Serves operations with an Express router. Responses are sent once the state is durable, and errors become problems.
  */
 import { type RequestListener } from 'node:http';
-import { failpoint } from '@secagg/host';
+import { failpoint } from '@secagg/host/failpoint';
 import { SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { type NextFunction, type Request, type Response, Router } from 'express';
 import { type Access, hasShortBody, rejectForeign, requireLogin } from './access';
 import { type Admission, type WorkQueue } from './admission';

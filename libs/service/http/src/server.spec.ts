@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { EVENTS_TYPE } from './content';

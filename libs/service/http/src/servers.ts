@@ -1,23 +1,21 @@
 /** Creates a service's HTTP servers, as parts that start and stop with it. */
-import { type IncomingHttpHeaders } from 'node:http';
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import { setMaxListeners } from 'node:events';
 import { chmodSync, lstatSync, rmSync } from 'node:fs';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type ListenOptions, type Socket } from 'node:net';
 import { type Duplex } from 'node:stream';
-import {
-  type ExitCode,
-  exitCodes,
-  generateMonitorToken,
-  getErrorMessage,
-  toHostFault,
-  HostFault,
-  logRejection,
-  type MonitorSettings,
-  settingName,
-  type Part,
-  type RejectedScrapes,
-} from '@secagg/host';
+import { type ExitCode, exitCodes, getErrorMessage, toHostFault, HostFault } from '@secagg/host/faults';
+import { logRejection } from '@secagg/host/logs';
+import { generateMonitorToken, type MonitorSettings } from '@secagg/host/monitor/monitor-token';
+import { type RejectedScrapes } from '@secagg/host/monitor/rejected-scrapes';
+import { type Part } from '@secagg/host/parts';
+import { settingName } from '@secagg/host/settings/setting';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Access, createAccess, withEarlyRejection } from './access';

@@ -1,5 +1,5 @@
 /** Explains how a connection differs from the one that psql would make. No message quotes any part of the URL. */
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { type DatabaseUrl } from './database-url';
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -3,7 +3,9 @@
  * are rewritten as parameters that it understands. No error quotes the URL or the driver's message, because a typo can
  * put the password anywhere.
  */
-import { ConfigError, type Environment, isLoopbackHost, readCertificates, readPublicFile } from '@secagg/host';
+import { isLoopbackHost } from '@secagg/host/loopback';
+import { readCertificates, readPublicFile } from '@secagg/host/public-files';
+import { ConfigError, type Environment } from '@secagg/host/settings/read-settings';
 import pg from 'pg';
 import { type ClientOptions } from './client';
 import { convertTimeouts, type Reject, SERVER_TIMEOUTS, splitOptions } from './timeouts';

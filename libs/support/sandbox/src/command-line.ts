@@ -1,7 +1,7 @@
 /** Shared command-line parsing for the tools, based on commander. Invalid arguments result in exit status 2. */
 import { accessSync, constants, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { type TypedCommand } from '@secagg/host';
+import { type TypedCommand } from '@secagg/host/typed-command';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 
 const rejectValue = (what: string): never => {

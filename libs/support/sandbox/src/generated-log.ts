@@ -1,5 +1,5 @@
 /** Generates a router's log, for the sample that the package ships, and for the preview's specs and benchmarks. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 
 export interface GeneratedCall {

@@ -1,7 +1,8 @@
 /** Reads the studies' data files, which may be compressed with gzip and may start with a byte order mark. */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { decodeTextFile, getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
+import { decodeTextFile } from '@secagg/host/settings/text-file';
 import type * as z from 'zod';
 
 /** @throws Error that names the file and the cause */

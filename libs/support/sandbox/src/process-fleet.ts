@@ -8,9 +8,11 @@ import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
-import { type Identity } from '@secagg/protocol/internal';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type OpenRound, type RoundPhase } from '@secagg/schema';
-import { isFinalPhase, type OperatorRequest, roundConfigMessage } from '@secagg/schema/internal';
+import { isFinalPhase } from '@secagg/schema/internal/final-phase';
+import { type OperatorRequest } from '@secagg/schema/internal/messages/operator';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { Launcher } from '@secagg/fixtures/launcher';
 import { pollUntil } from '@secagg/test-support/wait';
 

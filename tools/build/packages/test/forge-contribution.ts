@@ -1,7 +1,9 @@
 /** A malicious router for `owners-fleet.mjs`. It needs internal code, so it is bundled from the workspace's sources. */
 import { randomBytes } from 'node:crypto';
 import { parseRouterKeys } from '@secagg/protocol';
-import { buildContribution, signRequest, toEncryptedContribution } from '@secagg/protocol/internal';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { toEncryptedContribution } from '@secagg/protocol/internal/local/contribution-json';
+import { signRequest } from '@secagg/protocol/internal/local/signed-requests';
 
 export function forgeContribution(savedKeys: string, open: Uint8Array, nowMs: number) {
   const { party } = parseRouterKeys(savedKeys);

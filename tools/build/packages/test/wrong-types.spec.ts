@@ -5,9 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { runInNewContext } from 'node:vm';
 import * as crypto from '@secagg/crypto';
-import { sealingSuiteIds } from '@secagg/crypto/internal';
+import { sealingSuiteIds } from '@secagg/crypto/internal/sealing/suites';
 import * as noise from '@secagg/dp-noise';
-import { encodeCanonical, signedMessage } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { type Parameter, readSignatures, type Signature } from './api-signatures';
 
 type Callable = ((...args: unknown[]) => unknown) & (new (...args: unknown[]) => unknown) & { prototype: object };

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { listen } from '@secagg/test-support/ports';
 import { CountingProxy } from './counting-proxy';
 

@@ -1,6 +1,6 @@
 /** A TCP proxy that counts one node's bytes, including HTTP headers, and extrapolates them to a day. */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 
 type Traffic = Record<'downloaded' | 'uploaded', number>;
 

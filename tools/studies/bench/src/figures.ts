@@ -1,7 +1,8 @@
 /** Defines the project's benchmarks: their names, their targets and how each is measured. */
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { pack, PackedSum, unpack } from '@secagg/crypto/internal';
+import { PackedSum } from '@secagg/crypto/internal/pad/packed-sum';
+import { pack, unpack } from '@secagg/crypto/internal/pad/words';
 import { median } from '@secagg/testbed/measure';
 import {
   contributionFloor,

@@ -2,14 +2,15 @@
 import { CoordinatorClient } from '@secagg/client';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { STANDALONE_ID } from '@secagg/host';
+import { STANDALONE_ID } from '@secagg/host/identity-file';
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
-import { clusterTerms, type Identity } from '@secagg/protocol/internal';
+import { clusterTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { cleanUpOnExit } from '@secagg/fixtures/launcher';
-import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal/cost/ceiling';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
 import { type PartyId } from '@secagg/schema';
-import { type Role } from '@secagg/schema/internal';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
 import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { getProfilingOptions } from './profile';
 

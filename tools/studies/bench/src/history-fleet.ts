@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { request } from 'undici';
 import { type BenchFleet, listIds } from './fleet';
 

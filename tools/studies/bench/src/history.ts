@@ -1,6 +1,6 @@
 /** Measures how much the services read to serve a signal after a year of rounds. */
 import { type PublishedSignal } from '@secagg/client';
-import { listPublishedKeys } from '@secagg/schema/internal';
+import { listPublishedKeys } from '@secagg/schema/internal/layout/displayed-values';
 import { type Bench } from './bench';
 import { type Benchmark, shareRun } from './benchmark';
 import { BenchFleet } from './fleet';

@@ -1,9 +1,9 @@
 /** Measures the traffic and the wakeups of real nodes between rounds, in a recommended fleet of 300. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { pause } from '@secagg/coordinator-api';
+import { pause } from '@secagg/coordinator-api/http/backoff';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type PartyId } from '@secagg/schema';
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { listen } from '@secagg/test-support/ports';
 import { type Bench } from './bench';
 import { type Benchmark, shareRun } from './benchmark';

@@ -1,4 +1,4 @@
-import { buildSignedFields } from '@secagg/schema/internal';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
 import { createProvenLayout } from './catalogue';
 
 it.each([100, 1024, 5000])('exceeds a dimension of %i by less than one pair', (dimension) => {

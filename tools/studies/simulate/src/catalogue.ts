@@ -1,5 +1,5 @@
 /** Builds signed pairs for a requested vector dimension. */
-import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 const MEASURE_CHOICES = [
   ['success', 'latency', 'quality', 'cost'],

@@ -3,14 +3,11 @@
  * decrypted sums exactly equal what the routers sent, including their noise.
  */
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
-import {
-  LocalFleet,
-  type LocalFleetOptions,
-  type LocalRouter,
-  noiseVariance,
-  type RoundPlan,
-  runCommittee,
-} from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { noiseVariance } from '@secagg/protocol/internal/core/round/privacy';
+import { LocalFleet, type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { ExpectedSums } from './expected-sums';
 import { type Run } from './meter';

@@ -1,6 +1,6 @@
 /** Sums the routers' requests with the real protocol. */
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { accumulate } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
 import { type RunRound } from './quality/drawn-rounds';
 import { getRho, planSignedLayout, type StudyTerms } from './quality/signed-terms';
 import { CheckedFleet, DELTA_INVERSE } from './checked-fleet';

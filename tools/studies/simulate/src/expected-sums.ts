@@ -1,9 +1,9 @@
 /** Computes the expected sums by adding the participants' vectors and noise in plaintext. */
 import { addNoise, clipToL2Ball } from '@secagg/dp-noise';
 import { type AuditedRound } from '@secagg/protocol';
-import { type LocalRouter } from '@secagg/protocol/internal';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type Bytes, type PartyId, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { layoutDimension } from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
 import { type Run } from './meter';
 import { type UnsafeRecorder } from './randomness';
 

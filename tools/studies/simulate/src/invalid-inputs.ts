@@ -1,5 +1,7 @@
 /** Simulates routers that send invalid inputs to a round with verified inputs. */
-import { buildContribution, checkOf, type LocalRouter } from '@secagg/protocol/internal';
+import { checkOf } from '@secagg/protocol/internal/core/checks/check';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type CheckedFleet } from './checked-fleet';
 
 /**

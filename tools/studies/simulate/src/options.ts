@@ -1,8 +1,9 @@
 /** Command-line options of `simulate`. */
 import { availableParallelism } from 'node:os';
-import { pieces, suiteNames } from '@secagg/crypto/internal';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { suiteNames } from '@secagg/crypto/internal/suites/suite';
 import { type RoundConfig } from '@secagg/schema';
-import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal';
+import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal/layout/vector';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { hasThreadClock } from './meter';
 

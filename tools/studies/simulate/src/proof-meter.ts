@@ -1,5 +1,5 @@
 /** Measures the part of the routers' and the coordinator's CPU time that they spend in the proof system. */
-import { InputProofs } from '@secagg/crypto/internal';
+import { InputProofs } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { type CpuMeter, type CpuAccount } from './meter';
 
 export interface ProofTimes {

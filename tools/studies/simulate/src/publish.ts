@@ -1,6 +1,6 @@
 /** Writes the outputs of a study: JSON results, plots and tables for the documentation. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { outputFile, toolCommand } from '@secagg/sandbox/command-line';
 import { writeJson } from '@secagg/sandbox/report';
 import { machine } from '@secagg/testbed/measure';

@@ -1,7 +1,8 @@
 /** The policy and round plan of `--owners several`, for a simulation with `--pairs`. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { type LocalFleetOptions, recommendTerms } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { DELTA_INVERSE, type StudyRoundPlan, ROUND_MS } from './checked-fleet';
 
 export function createRecommendedPolicy(nodes: number, pairs: number): Pick<LocalFleetOptions, 'cluster' | 'policy'> {

@@ -3,17 +3,15 @@
  * to its event loop, and instead blocks while it polls for results.
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads';
-import {
-  type CommitteeDesk,
-  type Identity,
-  type LocalFleet,
-  LocalMember,
-  LocalRouter,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { type CommitteeDesk, LocalMember } from '@secagg/protocol/internal/local/local-member';
+import { LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { formatStack } from '@secagg/sandbox/report';
 import { type Bytes, type Signed } from '@secagg/schema';
-import { openRoundMessage, roundConfigMessage, workMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage, workMessage } from '@secagg/schema/internal/messages/work';
 import { ExpectedSums } from './expected-sums';
 import { UnsafeRecorder } from './randomness';
 

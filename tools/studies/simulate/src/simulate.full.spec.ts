@@ -1,7 +1,8 @@
 import { auditTranscript } from '@secagg/protocol';
-import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { transcriptMessage } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { CheckedFleet } from './checked-fleet';
 import { ExpectedSums } from './expected-sums';
 import { parseCommandLine, type SimulationOptions } from './options';

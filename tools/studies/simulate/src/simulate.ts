@@ -3,15 +3,13 @@
  * role. Metrics are returned only if the decrypted sums exactly equal the participants' vectors plus noise.
  */
 import { type PublishedResult } from '@secagg/protocol';
-import { type LocalFleet, type LocalFleetOptions, publishedResult, verifyEvidence } from '@secagg/protocol/internal';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { type LocalFleet, type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  contributionMessage,
-  layoutDimension,
-  PAIRS_ROUND_VERSION,
-  SIGNED_ROUND_VERSION,
-} from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { contributionMessage, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal/messages/round';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { createProvenLayout } from './catalogue';

@@ -1,6 +1,7 @@
 /** Generates synthetic traffic for the simulated routers. */
 import { type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { accumulate, layoutDimension } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
 import { shuffle } from '@secagg/test-support/random';
 
 /**

@@ -1,7 +1,7 @@
 /** Measures the committed weights on labelled prompts, through `findTask` with its default tasks. */
-import { groupBy } from '@secagg/priors/internal';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { findTask } from '@secagg/tasks';
-import { SAFE_TASKS } from '@secagg/tasks/internal';
+import { SAFE_TASKS } from '@secagg/tasks/internal/find-task';
 import { type TestPrompt } from './prompt-files';
 
 const TIMING_PASSES = 20;

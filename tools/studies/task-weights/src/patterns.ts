@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LABELS } from '@secagg/tasks/internal';
+import { LABELS } from '@secagg/tasks/internal/find-task';
 import { type Uniform } from '@secagg/test-support/random';
 import { type LabelledPrompt } from './train';
 

@@ -1,5 +1,6 @@
 /** Trains a multinomial logistic regression model with AdaGrad, and quantizes it for storage. */
-import { FEATURE_BITS, featuresOf, type Label, LABELS, type StoredWeights } from '@secagg/tasks/internal';
+import { type Label, LABELS } from '@secagg/tasks/internal/find-task';
+import { FEATURE_BITS, featuresOf, type StoredWeights } from '@secagg/tasks/internal/weights';
 import { shuffle } from '@secagg/test-support/random';
 
 export interface LabelledPrompt {

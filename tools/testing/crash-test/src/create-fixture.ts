@@ -1,7 +1,7 @@
 /** Creates a fleet of real processes, connected through a proxy that records their traffic. */
 import { appendFileSync, rmSync } from 'node:fs';
 import { type Ending, type ServiceProcess } from '@secagg/fixtures/processes';
-import { exitCodes, getErrorMessage } from '@secagg/host';
+import { exitCodes, getErrorMessage } from '@secagg/host/faults';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';

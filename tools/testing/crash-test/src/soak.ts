@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, type Counts, formatStack } from '@secagg/sandbox/report';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { fetchEpoch } from '@secagg/testbed/crashes/operator';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { runRound } from '@secagg/testbed/crashes/run-round';

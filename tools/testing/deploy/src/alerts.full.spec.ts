@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createMetrics } from '@secagg/metrics';
-import { roundWaits } from '@secagg/metrics/internal';
+import { roundWaits } from '@secagg/metrics/internal/rounds';
 import { deployPath, findExecutable, run, workspace, readDeployYaml } from './files';
 
 interface Rules {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { limitsSchema } from '@secagg/http';
+import { limitsSchema } from '@secagg/http/limits';
 import { freePort, listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideCommands } from '@secagg/testbed/guide';

@@ -10,7 +10,7 @@ import { FleetFiles } from '@secagg/fixtures/fleet';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { clusterTerms } from '@secagg/protocol/internal';
+import { clusterTerms } from '@secagg/protocol/internal/core/fleet/authority';
 import { createClusterHash } from '@secagg/schema';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
 import { helm, releasedValues, renderChart } from '../src/chart';

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { IDENTITY_ROW } from '@secagg/host';
+import { IDENTITY_ROW } from '@secagg/host/backups/backup-files';
 import { parseAllDocuments } from 'yaml';
 import { type Pod } from '../src/chart';
 import { CLI_FUNCTION, readDeployText } from '../src/files';

@@ -2,7 +2,7 @@
  * Hashes a state object to detect changes. Equal contents give equal digests, regardless of the order of map entries.
  */
 import { createHash } from 'node:crypto';
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 
 /** @param seen caches digests by object, because every round references the same fleet documents */
 export function fingerprint(value: unknown, seen = new Map<object, string>()): string {

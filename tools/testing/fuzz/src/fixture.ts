@@ -4,29 +4,23 @@
  * messages are recorded from the same rounds.
  */
 import { signMessage } from '@secagg/crypto';
-import { domainHash } from '@secagg/crypto/internal';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  decisionProofOf,
-  evidenceOfTwo,
-  inclusionProof,
-  listOfTranscript,
-  type LocalCoordinator,
-  LocalFleet,
-  type LocalFleetOptions,
-  type LocalMember,
-  type LocalRouter,
-  type OpenedViews,
-  openViews,
-  publishedResult,
-  receiptEvidence,
-  roundKey,
-  roundOf,
-  signDocument,
-  splitTranscript,
-  startEpoch,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+import { receiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { evidenceOfTwo } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { decisionProofOf } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { inclusionProof, listOfTranscript } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { type OpenedViews, openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { roundKey, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { type LocalCoordinator } from '@secagg/protocol/internal/local/local-coordinator';
+import { LocalFleet, type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
+import { type LocalMember } from '@secagg/protocol/internal/local/local-member';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import {
   type Bytes,
   type ClusterPolicy,
@@ -38,29 +32,29 @@ import {
   type Transcript,
   transcriptMessage,
 } from '@secagg/schema';
+import { epochCertificateMessage, epochSignatureMessage } from '@secagg/schema/internal/messages/epoch';
+import { evidenceMessage, receiptEvidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { progressProofMessage } from '@secagg/schema/internal/messages/progress-proof';
 import {
   abortRequestMessage,
-  attestedOutcomeMessage,
   closingMessage,
   contributionMessage,
   decisionMessage,
-  decisionProofMessage,
-  defaultFields,
-  epochCertificateMessage,
-  epochSignatureMessage,
-  evidenceMessage,
   headerMessage,
-  inclusionProofMessage,
   memberViewsMessage,
   outcomeMessage,
-  progressProofMessage,
   quarantineMessage,
-  receiptEvidenceMessage,
   receiptMessage,
-  roundStatusMessage,
   voteBodyMessage,
   voteMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import {
+  attestedOutcomeMessage,
+  decisionProofMessage,
+  inclusionProofMessage,
+} from '@secagg/schema/internal/messages/transcript';
+import { roundStatusMessage } from '@secagg/schema/internal/messages/work';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
 import { decodeCached, isMessage } from './mutate/message';

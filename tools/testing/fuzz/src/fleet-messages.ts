@@ -2,41 +2,32 @@
  * Records seed messages that are not tied to a round: fleet documents and requests to the authority and coordinator.
  */
 import { generateIdentityKey } from '@secagg/crypto';
-import {
-  askToEnrol,
-  askToRenew,
-  createAuthority,
-  handOver,
-  invite,
-  lendFreshnessKey,
-  type LocalFleet,
-  signFreshness,
-  signFreshnessWithKey,
-  signRead,
-  signRoster,
-  signTotal,
-  verifyCohortRound,
-} from '@secagg/protocol/internal';
+import { signTotal, verifyCohortRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { createAuthority, handOver, signRoster } from '@secagg/protocol/internal/core/fleet/authority';
+import { askToEnrol, askToRenew, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { lendFreshnessKey, signFreshness, signFreshnessWithKey } from '@secagg/protocol/internal/core/fleet/freshness';
+import { signRead } from '@secagg/protocol/internal/core/fleet/signed-read';
+import { type LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { type Bytes, type CohortRound, type PartyId, type Signed } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
-  attestedOutcomeMessage,
-  cohortRoundMessage,
-  cohortSumsMessage,
   enrolmentMessage,
   enrolmentRequestMessage,
   fleetDocumentsMessage,
-  freshnessKeyMessage,
-  freshnessMessage,
-  freshnessProofMessage,
   handOverMessage,
   invitationMessage,
   invitationTokenMessage,
-  operatorRequestMessage,
-  readProofMessage,
   rosterMessage,
-  signedMessage,
-  totalMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import {
+  freshnessKeyMessage,
+  freshnessMessage,
+  freshnessProofMessage,
+} from '@secagg/schema/internal/messages/freshness';
+import { operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
+import { readProofMessage } from '@secagg/schema/internal/messages/read-proof';
+import { cohortRoundMessage, cohortSumsMessage, totalMessage } from '@secagg/schema/internal/messages/total';
+import { attestedOutcomeMessage } from '@secagg/schema/internal/messages/transcript';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 /** Collects encoded messages by type. */

@@ -2,18 +2,21 @@
  * The fuzzer's fixture for verified inputs. It has the same rounds as the basic fixture, but one router signs a false
  * verifier share in each, so that reports contain disputes. A further round produces every form of input evidence.
  */
-import { boxPlaintext, type Forgery } from '@secagg/crypto/internal';
+import { boxPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import {
-  buildContribution,
-  type LocalRouter,
-  report,
-  roundOf,
-  signDocument,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { report } from '@secagg/protocol/internal/core/member/vote';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type Bytes, type MemberIndex, type RandomBytes, type Report } from '@secagg/schema';
-import { accumulate, createSignedLayout, evidenceMessage, reportMessage, unlessRefused } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { reportMessage } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { createFixture, type Fixture, now, plan, type Variant } from './fixture';
 
 /** The index of the router that signs false shares, and of the router whose proof fails. */

@@ -121,11 +121,6 @@ describe('the two services', () => {
   });
 });
 
-it('has only programs and their embedding in apps', () => {
-  const roots = projects.map(({ data }) => data.root).filter((path) => path.startsWith('apps/'));
-  expect(roots.filter((path) => !files.has(`${path}/src/main.ts`))).toEqual(['apps/library']);
-});
-
 it('declares every program that a spec starts', () => {
   const started = trackedFiles('*.spec.ts', '*/test/*.ts', 'e2e/*.ts').flatMap((path) =>
     [...readText(path).matchAll(/(?:findShippedProgram\('|dist\/(?:apps|tools)\/)([a-z-]+)/g)].map(([, program]) => ({

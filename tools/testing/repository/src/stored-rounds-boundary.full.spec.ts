@@ -3,11 +3,26 @@ import { execFileSync } from 'node:child_process';
 import { root } from './tree';
 
 const CASES = [
-  ['apps/coordinator/src/schedule/start-rounds.ts', 'defaultFields', '@secagg/schema/internal', true],
-  ['apps/router-node/src/rounds/join-round.ts', 'amplifiedUnits', '@secagg/dp-noise/internal', true],
+  [
+    'apps/coordinator/src/schedule/start-rounds.ts',
+    'defaultFields',
+    '@secagg/schema/internal/stored-rounds/unsigned-fields',
+    true,
+  ],
+  [
+    'apps/router-node/src/rounds/join-round.ts',
+    'amplifiedUnits',
+    '@secagg/dp-noise/internal/stored-rounds/sampling',
+    true,
+  ],
   ['libs/protocol/src/core/router/contribute.ts', 'amplify', '../../stored-rounds/sampled-charge', true],
   ['libs/protocol/src/local/recommended-setup.ts', 'fit', '../stored-rounds/groups/fit', true],
-  ['apps/coordinator/src/schedule/start-rounds.ts', 'buildSignedFields', '@secagg/schema/internal', false],
+  [
+    'apps/coordinator/src/schedule/start-rounds.ts',
+    'buildSignedFields',
+    '@secagg/schema/internal/layout/signed-layout',
+    false,
+  ],
   ['apps/coordinator/src/schedule/start-rounds.ts', 'UnstoredRounds', '../rounds/unstored-rounds', false],
   ['libs/protocol/src/core/round/privacy.ts', 'amplify', '../../stored-rounds/sampled-charge', false],
 ] as const;

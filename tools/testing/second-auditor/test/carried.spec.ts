@@ -1,26 +1,22 @@
 /** Checks that both auditors reach the same verdict on rounds that carry totals, and that scaled spans can be proven. */
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  buildWatchKeys,
-  type Carried,
-  carryTotals,
-  createSignedLayout,
-  decodeCanonical,
-  encodeAndReport,
-  encodeCanonical,
-  type PeriodTotals,
-  policyMessage,
-  requestNorm,
-  roundConfigMessage,
-  type SignedLayout,
-  splitTotals,
-  sumRequestSignal,
-  sumRequestTotals,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { carryTotals, type PeriodTotals, splitTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { sumRequestTotals } from '@secagg/schema/internal/layout/encode-totals';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { encodeAndReport } from '@secagg/schema/internal/layout/signal-report';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { sumRequestSignal } from '@secagg/schema/internal/signal/totals';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { deriveCarryingNorm } from '../carried.mjs';
 import { parse } from '../messages.mjs';

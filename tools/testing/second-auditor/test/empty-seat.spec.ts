@@ -1,7 +1,8 @@
 /** Checks that both implementations accept the same numbers of members in an epoch. */
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, verifyEpoch } from '@secagg/protocol/internal';
-import { epochCertificateMessage } from '@secagg/schema/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
 import { openEpoch } from '../fleet.mjs';
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -7,13 +7,14 @@ import {
   createAuthority,
   handOver,
   policyTerms,
-  sameBytes,
   signPolicy,
   signRoster,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/authority';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { createClusterHash, type PartyId } from '@secagg/schema';
-import { type HandOver, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { type HandOver } from '@secagg/schema/internal/messages/fleet';
 import { openFleet } from '../fleet.mjs';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

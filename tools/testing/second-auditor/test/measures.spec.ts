@@ -2,20 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type RewardObservation, type RoundConfig, type Transcript, transcriptMessage } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  decodeCanonical,
-  encodeCanonical,
-  policyMessage,
-  roundConfigMessage,
-  type PairMinimum,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { domainHash } from '../crypto.mjs';
 import { parse } from '../messages.mjs';
 import { applyMinimums, deriveMeasureThreshold, deriveThreshold } from '../presence.mjs';

@@ -1,8 +1,9 @@
 /** Checks that both implementations accept and reject the same policies. */
 import { randomBytes } from 'node:crypto';
-import { clusterTerms, createAuthority, policyTerms, signPolicy } from '@secagg/protocol/internal';
+import { clusterTerms, createAuthority, policyTerms, signPolicy } from '@secagg/protocol/internal/core/fleet/authority';
 import { createClusterHash, type PartyId } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical, policyMessage } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { parse } from '../messages.mjs';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

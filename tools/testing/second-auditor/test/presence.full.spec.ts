@@ -2,9 +2,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type RoundConfig, type Transcript, transcriptMessage } from '@secagg/schema';
-import { accumulate, buildWatchKeys, createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { domainHash } from '../crypto.mjs';
 import { deriveThreshold } from '../presence.mjs';
 import { auditTwice, revealWord, runRound } from './verified-rounds';

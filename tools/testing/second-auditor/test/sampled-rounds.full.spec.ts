@@ -3,36 +3,27 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  auditFiles,
-  coordinatorRole,
-  LocalFleet,
-  type LocalFleetOptions,
-  noiseOf,
-  type OpenedRound,
-  publishedResult,
-  roundEvidence,
-  roundOf,
-  type RoundPlan,
-  routerRole,
-  runCommittee,
-  signDocument,
-  splitTranscript,
-  sumsOfRound,
-  verifyAnnouncement,
-  windowEpsilon,
-} from '@secagg/protocol/internal';
+import { auditFiles, splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { noiseOf, sumsOfRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { routerRole } from '@secagg/protocol/internal/core/router/role';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalFleet, type LocalFleetOptions } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { windowEpsilon } from '@secagg/protocol/internal/stored-rounds/sampled-ledger';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  decodeCanonical,
-  defaultFields,
-  encodeCanonical,
-  QUALITY_FIELD_OPTIONS,
-  roundConfigMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { random } from '@secagg/test-support/random';
 import { announceSampledRound } from '../../../../libs/protocol/test/stored-rounds/announce-sampled';
 import { audit } from '../audit.mjs';

@@ -4,32 +4,25 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { epsilonToRho } from '@secagg/dp-noise';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  addUp,
-  auditFiles,
-  LocalFleet,
-  type OpenedRound,
-  publishedResult,
-  roundOf,
-  type RoundPlan,
-  runCommittee,
-  signDocument,
-  splitTranscript,
-  sumsOfRound,
-  verifyAnnouncement,
-} from '@secagg/protocol/internal';
+import { auditFiles, splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { addUp, sumsOfRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { type ClusterPolicy, type RoundConfig, splitSignalKey } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  buildWatchKeys,
-  cohortSumsMessage,
-  createSignedLayout,
-  defaultFields,
-  roundConfigMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { cohortSumsMessage } from '@secagg/schema/internal/messages/total';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { announceSampledRound } from '../../../../libs/protocol/test/stored-rounds/announce-sampled';
 import { audit } from '../audit.mjs';
 import { decodeKnots, deriveFields } from '../signed-layout.mjs';

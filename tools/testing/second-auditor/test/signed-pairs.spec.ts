@@ -1,27 +1,20 @@
 /** Checks that both auditors reach the same verdict on rounds with signed pairs. */
-import { findTermsProblem, type Forgery } from '@secagg/crypto/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { findTermsProblem } from '@secagg/crypto/internal/verified-inputs/terms';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  buildContribution,
-  type OpenedRound,
-  publishedResult,
-  signDocument,
-  splitTranscript,
-} from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type RoundConfig, type RoundLayout, splitSignalKey } from '@secagg/schema';
-import {
-  accumulate,
-  buildSampledFields,
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  decodeCanonical,
-  encodeCanonical,
-  getPairLimit,
-  getScoreLimit,
-  roundConfigMessage,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { getPairLimit, getScoreLimit, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { buildSampledFields } from '@secagg/schema/internal/stored-rounds/sampled-fields';
 import { deriveFields } from '../signed-layout.mjs';
 import { checkPairProofs } from '../verified-inputs/ranges.mjs';
 import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { auditFiles } from '@secagg/protocol/internal';
+import { auditFiles } from '@secagg/protocol/internal/auditor/transcript-files';
 import { audit } from '../audit.mjs';
 import { type Scenario } from './transcripts';
 

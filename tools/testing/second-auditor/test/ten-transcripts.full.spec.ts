@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { auditFiles } from '@secagg/protocol/internal';
+import { auditFiles } from '@secagg/protocol/internal/auditor/transcript-files';
 import { audit } from '../audit.mjs';
 import { listAcceptedFlips, listMisjudgedRemovals, REPEATED_KINDS, verdict, write } from './tampering';
 import { scenarios, generateTranscripts } from './transcripts';

@@ -1,20 +1,17 @@
 /** Generates transcript files by running whole fleets in this process with the first implementation. */
 import { createHash, createPrivateKey, sign } from 'node:crypto';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  buildContribution,
-  LocalFleet,
-  type LocalRouter,
-  proposeWithEmptySeat,
-  publishedResult,
-  roundOf,
-  type RoundState,
-  runCommittee,
-  splitTranscript,
-  startEpoch,
-} from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { proposeWithEmptySeat, startEpoch } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { roundOf, type RoundState } from '@secagg/protocol/internal/core/coordinator/state';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
+import { type LocalRouter } from '@secagg/protocol/internal/local/local-router';
 import { type PartyId } from '@secagg/schema';
-import { contributionMessage, defaultFields, headerMessage } from '@secagg/schema/internal';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { decodeCbor } from '../cbor.mjs';
 import { domainHash, domainMessage } from '../crypto.mjs';
 import { announceGroups } from '../../../../libs/protocol/test/stored-rounds/announce-groups';

@@ -3,22 +3,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  auditFiles,
-  buildContribution,
-  decodeVectorSum,
-  LocalFleet,
-  type OpenedRound,
-  publishedResult,
-  type RoundPlan,
-  runCommittee,
-  signDocument,
-  splitTranscript,
-  sumsOfRound,
-  verifyAnnouncement,
-} from '@secagg/protocol/internal';
+import { auditFiles, splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { sumsOfRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { decodeVectorSum } from '@secagg/protocol/internal/core/result/vector-result';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type RoundConfig } from '@secagg/schema';
-import { encodeVector, roundConfigMessage, signedMessage, type VectorLayout } from '@secagg/schema/internal';
+import { encodeVector, type VectorLayout } from '@secagg/schema/internal/layout/vector';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 

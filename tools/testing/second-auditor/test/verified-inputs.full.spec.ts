@@ -1,7 +1,10 @@
 /** Checks that both auditors reach the same verdict on rounds with verified inputs. */
-import { type Forgery, type InputProofs } from '@secagg/crypto/internal';
+import { type Forgery, type InputProofs } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { auditTranscript } from '@secagg/protocol';
-import { buildContribution, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type Bytes,
   type ContributionHeader,
@@ -13,11 +16,11 @@ import {
 } from '@secagg/schema';
 import {
   contributionMessage,
-  defaultFields,
   headerMessage,
   reportMessage,
   roundConfigMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { describeProof } from '../verified-inputs/proof.mjs';
 import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';
 

@@ -2,19 +2,17 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import {
-  auditFiles,
-  buildContribution,
-  type Identity,
-  LocalFleet,
-  roundOf,
-  runCommittee,
-  signDocument,
-  type TranscriptFiles,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+import { auditFiles, type TranscriptFiles } from '@secagg/protocol/internal/auditor/transcript-files';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { runCommittee } from '@secagg/protocol/internal/local/local-member';
 import { type Bytes, type ClusterPolicy, type FleetPolicy, type Transcript } from '@secagg/schema';
-import { accumulate, answerMessage, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { answerMessage } from '@secagg/schema/internal/messages/round';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { announceWithRouterLimits } from '../../../../libs/protocol/test/stored-rounds/router-limit-rounds';
 import { audit } from '../audit.mjs';

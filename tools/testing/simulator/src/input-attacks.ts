@@ -2,19 +2,17 @@
  * Attacks on a fleet with verified inputs, and the invariants that they must not break. Two routers send invalid
  * vectors, one with a proof that fails and one with a false verifier share. One committee member falsifies its report.
  */
-import { boxPlaintext, type Forgery } from '@secagg/crypto/internal';
-import {
-  authorityKeysOf,
-  bitOf,
-  buildContribution,
-  type Identity,
-  type OpenedViews,
-  verifyEvidence,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { boxPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { authorityKeysOf, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type OpenedViews } from '@secagg/protocol/internal/core/member/check-views';
+import { bitOf } from '@secagg/protocol/internal/core/round/decision';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { count, type Counts } from '@secagg/sandbox/report';
 import { type OpenRound, type PartyId, type Report } from '@secagg/schema';
-import { headerMessage, reportMessage } from '@secagg/schema/internal';
+import { headerMessage, reportMessage } from '@secagg/schema/internal/messages/round';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type Fixture } from '@secagg/testbed/crashes/fixture';

@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type FleetPolicy } from '@secagg/schema';
-import { policyMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 
 export interface NewFleet {
   readonly policy: FleetPolicy;

@@ -1,8 +1,8 @@
 /** Sets up a simulated fleet with the policy and the plan that `secagg fleet init --owners several` generates. */
 import { FleetFiles } from '@secagg/fixtures/fleet';
-import { type Identity } from '@secagg/protocol/internal';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Stage } from './stage';
 
 interface FleetOptions {

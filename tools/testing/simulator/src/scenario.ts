@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { count } from '@secagg/sandbox/report';
 import { type PartyId } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';

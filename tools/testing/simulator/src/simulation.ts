@@ -1,6 +1,6 @@
 /** Runs a single seed, from starting the fleet to the final checks. */
 import { rmSync } from 'node:fs';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { formatStack } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';

@@ -5,7 +5,7 @@
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Recommendations, recommendationsSchema } from '@secagg/comparison';
+import { type Recommendations, recommendationsSchema } from '@secagg/comparison/report-schema';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';

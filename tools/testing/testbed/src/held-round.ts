@@ -24,7 +24,7 @@
  */
 import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
 import { type RoundConfig, type RoundStatus } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { pollUntil } from '@secagg/test-support/wait';
 import { fetchWithToken } from './node-token';
 import { type ShiftedClock } from './shifted-clock';

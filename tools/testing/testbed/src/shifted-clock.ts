@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
-import { renameFile } from '@secagg/host';
+import { renameFile } from '@secagg/host/disk';
 import { pollUntil } from '@secagg/test-support/wait';
 
 interface ClockPatch {

@@ -1,16 +1,11 @@
 /** Generates the test vectors of docs/design/protocol.md, "Carried totals". */
 import { type FieldSpec, type RoundConfig } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  carryTotals,
-  createSignedLayout,
-  listSpanStarts,
-  requestNorm,
-  roundConfigMessage,
-  type SignedLayout,
-  splitTotals,
-} from '@secagg/schema/internal';
+import { carryTotals, splitTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { listSpanStarts } from '@secagg/schema/internal/layout/spans';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type Hex, type VectorFile } from './formats';
 
 const MODELS = ['both', 'none', 'requests', 'scores', 'small'];

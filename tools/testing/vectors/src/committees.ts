@@ -1,15 +1,13 @@
 /** Generates the test vectors for a committee's pieces, and the commitments to their seeds. */
 import {
   assignPieces,
-  boxPlaintext,
-  commitmentList,
-  drawSeeds,
   pieces,
   piecesHeldBy,
   quorum,
   tolerance,
   usableThreshold,
-} from '@secagg/crypto/internal';
+} from '@secagg/crypto/internal/replication/committee';
+import { boxPlaintext, commitmentList, drawSeeds } from '@secagg/crypto/internal/replication/seeds';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';

@@ -1,6 +1,6 @@
 /** Generates the test vectors for hashes and Merkle trees. */
 import { merkleTree } from '@secagg/crypto';
-import { domainHash, domainMessage, type HashPart } from '@secagg/crypto/internal';
+import { domainHash, domainMessage, type HashPart } from '@secagg/crypto/internal/transcript/hashing';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';
 

@@ -1,5 +1,8 @@
 import { createHash } from 'node:crypto';
-import { drawSeeds, padContext, pieces, rlweElement, vectorCipher } from '@secagg/crypto/internal';
+import { padContext } from '@secagg/crypto/internal/pad/keystream';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { drawSeeds } from '@secagg/crypto/internal/replication/seeds';
+import { rlweElement, vectorCipher } from '@secagg/crypto/internal/suites/suite';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
 import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';
 

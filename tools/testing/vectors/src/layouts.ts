@@ -1,17 +1,11 @@
 /** Generates the test vectors for signed layouts. */
 import { splitSignalKey } from '@secagg/schema';
-import {
-  buildSampledFields,
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  decodeHistogram,
-  encodeObservation,
-  estimateQuantile,
-  KNOTS,
-  requestNorm,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { decodeHistogram, estimateQuantile, KNOTS } from '@secagg/schema/internal/layout/histogram';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { buildSampledFields } from '@secagg/schema/internal/stored-rounds/sampled-fields';
 
 const VALUES = { success: true, latency_s: 5.3, quality: 1, cost_usd: 0.003, tokens: 1000 };
 const QUOTAS = { models: ['a'], tasks: ['chat'], maxRequests: 2500, quotas: true };

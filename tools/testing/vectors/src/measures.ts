@@ -1,22 +1,12 @@
 /** Generates the test vectors of docs/design/protocol.md, "A minimum per measure" and "The sequence of openings". */
-import {
-  applyMinimums,
-  getMeasureThreshold,
-  getOpening,
-  getOpeningHash,
-  getPresenceThreshold,
-} from '@secagg/protocol/internal';
+import { applyMinimums, getOpening, getOpeningHash } from '@secagg/protocol/internal/core/round/openings';
+import { getMeasureThreshold, getPresenceThreshold } from '@secagg/protocol/internal/core/round/pair-minimum';
 import { type RoundConfig, type RoundLayout } from '@secagg/schema';
-import {
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  findPresence,
-  locateGatedMeasures,
-  requestNorm,
-  type SignedLayout,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { findPresence, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { type Hex, type VectorFile } from './formats';
 
 const DECISION_HASH = Uint8Array.from({ length: 32 }, (_, i) => i);

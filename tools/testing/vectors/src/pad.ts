@@ -1,15 +1,10 @@
 /** Generates the test vectors for the `pad` suite: packed words, keystreams and whole rounds. */
-import {
-  domainMessage,
-  drawSeeds,
-  encryptVector,
-  lengthPrefixed,
-  pack,
-  padContext,
-  type PadRound,
-  pieces,
-  WordSum,
-} from '@secagg/crypto/internal';
+import { padContext, type PadRound } from '@secagg/crypto/internal/pad/keystream';
+import { encryptVector } from '@secagg/crypto/internal/pad/pad-cipher';
+import { pack, WordSum } from '@secagg/crypto/internal/pad/words';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { drawSeeds } from '@secagg/crypto/internal/replication/seeds';
+import { domainMessage, lengthPrefixed } from '@secagg/crypto/internal/transcript/hashing';
 import { type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
 import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';

@@ -1,6 +1,7 @@
 /** Generates the test vectors of docs/design/protocol.md, "A minimum of routers per pair". */
-import { getOpeningHash, getPresenceThreshold } from '@secagg/protocol/internal';
-import { type PairMinimum } from '@secagg/schema/internal';
+import { getOpeningHash } from '@secagg/protocol/internal/core/round/openings';
+import { getPresenceThreshold } from '@secagg/protocol/internal/core/round/pair-minimum';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
 import { type Hex, type VectorFile } from './formats';
 
 const DECISION_HASH = Uint8Array.from({ length: 32 }, (_, i) => i);

@@ -1,5 +1,8 @@
 import { sealingSuite } from '@secagg/crypto';
-import { boxPlaintext, domainMessage, drawSeeds, pieces, unsafeReplayRandom } from '@secagg/crypto/internal';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { boxPlaintext, drawSeeds } from '@secagg/crypto/internal/replication/seeds';
+import { unsafeReplayRandom } from '@secagg/crypto/internal/sealing/unsafe-replay-random';
+import { domainMessage } from '@secagg/crypto/internal/transcript/hashing';
 import { type MemberIndex } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';

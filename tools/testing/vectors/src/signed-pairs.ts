@@ -1,15 +1,12 @@
 /** Generates the test vectors of docs/design/verified-inputs.md, "The statement for signed pairs". */
-import { type InputTerms, listRanges, verifiedWordBits } from '@secagg/crypto/internal';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { listRanges } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { type RoundLayout } from '@secagg/schema';
-import {
-  accumulate,
-  buildSignedFields,
-  buildWatchKeys,
-  createSignedLayout,
-  type PairMinimum,
-  type SignedLayout,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PairMinimum, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { type RoundFields } from './formats';
 import { CASE_NAMES, caseContext, type ProofCase, proveCase } from './verified-inputs';
 

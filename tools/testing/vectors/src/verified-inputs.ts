@@ -1,17 +1,13 @@
 /** Generates the test vectors of docs/design/verified-inputs.md. */
 import { createHash } from 'node:crypto';
-import {
-  commitmentList,
-  domainHash,
-  drawSeeds,
-  type InputTerms,
-  offsetBounds,
-  padContext,
-  pieces,
-  proofBinding,
-  verifiedRequestNorm,
-  verifiedWordBits,
-} from '@secagg/crypto/internal';
+import { padContext } from '@secagg/crypto/internal/pad/keystream';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { commitmentList, drawSeeds } from '@secagg/crypto/internal/replication/seeds';
+import { offsetBounds, verifiedRequestNorm } from '@secagg/crypto/internal/stored-rounds/router-bounds';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { proofBinding } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { type FieldSpec } from '@secagg/schema';
 import { createProver } from '../../../../libs/crypto/test/support/router-limit-prover';
 import { hex } from './bytes';

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { configHash, decisionHash, epochHash, groupOf, headerHash, reportsHash } from '@secagg/protocol/internal';
+import { epochHash } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { decisionHash, headerHash, reportsHash } from '@secagg/protocol/internal/core/round/decision';
+import { configHash, groupOf } from '@secagg/protocol/internal/core/round/verified-round';
 import { type ClusterHash, type PartyId, type RoundNumber } from '@secagg/schema';
 
 interface File {

@@ -1,6 +1,7 @@
 /** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
-import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
-import { hex, verifyEvidence } from '@secagg/protocol/internal';
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { findProblems } from '../compare';

@@ -6,8 +6,11 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { CoordinatorClient } from '@secagg/client';
-import { type Forgery } from '@secagg/crypto/internal';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type PartyId, type RoundLayout, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 

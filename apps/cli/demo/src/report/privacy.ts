@@ -1,7 +1,7 @@
 /** Summarises the round's privacy guarantee and the assumptions behind it. */
-import { tolerance } from '@secagg/crypto/internal';
+import { tolerance } from '@secagg/crypto/internal/replication/committee';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { type DemoFleet } from '../demo-fleet';
 import { type RoundReport } from '../run-round';
 

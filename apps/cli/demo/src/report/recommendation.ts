@@ -1,5 +1,7 @@
 /** Shows what the node's comparison logic recommends to a simulated gateway. */
-import { formatDollars, PAYBACK_DAYS, reportEvaluation } from '@secagg/comparison';
+import { PAYBACK_DAYS } from '@secagg/comparison/advisor';
+import { formatDollars } from '@secagg/comparison/format';
+import { reportEvaluation } from '@secagg/comparison/report';
 import { recordModels, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { type Workload } from '@secagg/sandbox/quality/workload';

@@ -1,9 +1,10 @@
 /** Shows how a simulated fleet detects a degraded model. The seed is fixed, so every run has the same outcome. */
-import { buildRegressionReport, describeRegression } from '@secagg/regressions';
+import { describeRegression } from '@secagg/regressions/describe';
+import { buildRegressionReport } from '@secagg/regressions/report';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, DAILY_COMPARISONS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 
 const GATEWAYS = 40;
 const WATCHED = ['large', 'medium', 'reasoner'];

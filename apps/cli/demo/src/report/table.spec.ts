@@ -1,6 +1,8 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundLayout, signalFromObservations } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, decodeSums } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { compareSignals } from '../compare';
 import { table } from './table';
 

@@ -1,6 +1,8 @@
 /** Formats a round's result for the demo's output. */
 import { type Measure } from '@secagg/schema';
-import { describeClosedPairs, isPlaceholder, listMeasureNotes } from '@secagg/schema/internal';
+import { isPlaceholder } from '@secagg/schema/internal/layout/decode';
+import { describeClosedPairs } from '@secagg/schema/internal/layout/displayed-values';
+import { listMeasureNotes } from '@secagg/schema/internal/layout/measure-notes';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 

@@ -1,5 +1,5 @@
 /** Changes one cluster's catalogue, vector or schedule. */
-import { warnAboutRefill } from '@secagg/protocol/internal';
+import { warnAboutRefill } from '@secagg/protocol/internal/policy/terms/budget';
 import { type ClusterHash } from '@secagg/schema';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

@@ -1,8 +1,11 @@
 /** Changes the clusters in the coordinator's configuration. */
 import { existsSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { readLimitedFile, replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { formatRoundEpsilon, warnAboutClosedPairs } from '@secagg/protocol/internal';
+import { replaceKeyFile } from '@secagg/host/identity-file';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { type OptionsOf } from '@secagg/host/typed-command';
+import { warnAboutClosedPairs } from '@secagg/protocol/internal/policy/terms/pair-minimum';
+import { formatRoundEpsilon } from '@secagg/protocol/internal/policy/wording';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../base/failure';
 import { parseOutputFile, withRole } from '../../base/parameter-roles';

@@ -1,10 +1,13 @@
 /** Changes the models or tasks of a cluster with signed pairs, by publishing the next policy. */
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
-import { shellQuote } from '@secagg/host';
-import { explainOversizedQuotas, hasQuotas, retainRequestLimit, warnAboutChanges } from '@secagg/protocol/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { warnAboutChanges } from '@secagg/protocol/internal/policy/describe-terms';
+import { explainOversizedQuotas, hasQuotas } from '@secagg/protocol/internal/policy/terms/quotas';
+import { retainRequestLimit } from '@secagg/protocol/internal/policy/terms/request-limit';
 import { type ClusterCatalogue, type ClusterPolicy } from '@secagg/schema';
-import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { countListedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { changePolicy, refreshStatement } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, coordinatorUrl } from '../../fleet-directory/fleet-lookup';

@@ -1,8 +1,8 @@
 /** Checks whether the traffic that the detection estimate assumes would reach a new fleet's minimum per pair. */
-import { planPairMinimum } from '@secagg/protocol/internal';
-import { ASSUMED_DAILY_REQUESTS } from '@secagg/regressions';
+import { planPairMinimum } from '@secagg/protocol/internal/core/round/pair-minimum';
+import { ASSUMED_DAILY_REQUESTS } from '@secagg/regressions/plan';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { pluralise } from '../../base/output';
 
 /** By default, a quiet fleet doubles its period within these limits (docs/reference/rounds.md, "Quiet fleets"). */

@@ -1,13 +1,12 @@
 /** States the smallest loss that the fleet of `secagg fleet init` can detect. */
-import { estimateDetection, MAX_SMALL_FLEET, MIN_BASELINE_ROUNDS, SMALL_FLEET_ADVICE } from '@secagg/regressions';
-import {
-  buildSignedFields,
-  DAY_MS,
-  DEFAULT_TASKS,
-  formatDuration,
-  getAdaptiveMinimum,
-  requestNorm,
-} from '@secagg/schema/internal';
+import { MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from '@secagg/regressions/describe-limits';
+import { estimateDetection } from '@secagg/regressions/plan';
+import { MIN_BASELINE_ROUNDS } from '@secagg/regressions/windows';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { DEFAULT_TASKS, getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { getFirstInterval, type SignalSettings } from '../policy/vector-options';
 import { MAX_PARTICIPANTS, planCost, type RoundCost } from '../policy/first-plan';
 import { type PairCluster } from '../policy/pair-cluster';

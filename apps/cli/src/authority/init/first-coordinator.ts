@@ -2,8 +2,8 @@
 import { copyFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { MONITOR_TOKEN_FILE } from '@secagg/host';
-import { DAY_MS } from '@secagg/schema/internal';
+import { MONITOR_TOKEN_FILE } from '@secagg/host/monitor/monitor-token';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
 import { getHost, isLoopbackUrl } from '../../fleet-directory/coordinator-url';

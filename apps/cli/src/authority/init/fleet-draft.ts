@@ -1,15 +1,12 @@
 /** Derives a new fleet from its definition, in memory. */
-import { systemRandom } from '@secagg/host';
-import {
-  ASSUMED_ROUTERS,
-  type Authority,
-  createAuthority,
-  DEFAULT_OWNERS,
-  numberRouters,
-  type PolicyTerms,
-  type TermOptions,
-} from '@secagg/protocol/internal';
-import { clamp, GENERAL_TASK, maxCommittee } from '@secagg/schema/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { ASSUMED_ROUTERS, DEFAULT_OWNERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { type TermOptions } from '@secagg/protocol/internal/policy/choices';
+import { numberRouters } from '@secagg/protocol/internal/policy/terms/committee';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { maxCommittee } from '@secagg/schema/internal/messages/fields';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';

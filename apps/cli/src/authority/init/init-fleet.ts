@@ -6,7 +6,7 @@
  * 2. Describe the fleet for the command's output (fleet-summary.ts). A dry run stops here.
  * 3. Write the authority's key, the policy, the coordinator's configuration and the invitations.
  */
-import { partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
 import { makeDirectory, readSecret } from '../../base/files';
 import { checkEncrypted } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

@@ -1,5 +1,6 @@
 /** Groups the options in `fleet init --help`, with those of the recommended fleet first. */
-import { getFlag, type HelpGroup, OPTION_TERMS } from '@secagg/protocol/internal';
+import { getFlag, OPTION_TERMS } from '@secagg/protocol/internal/policy/all-terms';
+import { type HelpGroup } from '@secagg/protocol/internal/policy/term';
 import { type Command, Help, type Option } from 'commander';
 
 /** The options that are not terms of the policy. A term declares its own group. */

@@ -1,5 +1,5 @@
 /** The options that `fleet init` and `fleet up` share. */
-import { type OptionsOf } from '@secagg/host';
+import { type OptionsOf } from '@secagg/host/typed-command';
 import { type Command } from '../../base/output';
 import { parseNodeNames } from './node-defaults';
 import { collect, nameList, groupedCount, serviceUrl } from '../../base/parse';

@@ -1,5 +1,6 @@
 /** Reads the names in `--nodes`, and derives the invitations from them. */
-import { minCommitteeSize, type PolicyTerms } from '@secagg/protocol/internal';
+import { minCommitteeSize } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
 import { type PartyId } from '@secagg/schema';
 import { UsageError } from '../../base/output';
 import { collect, positiveCount, rejectValue, wordList } from '../../base/parse';

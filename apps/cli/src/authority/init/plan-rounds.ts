@@ -1,9 +1,16 @@
 /** Derives the layout, the noise and the schedule of a new fleet's rounds, if every router contributes to them. */
 import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { costOfRound, fitSchedule, honestQuorum, windowMs } from '@secagg/dp-noise/internal';
-import { applySignedLayout, clusterBudget, leastColluders, planLayout } from '@secagg/protocol/internal';
+import { costOfRound } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { fitSchedule, windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { honestQuorum } from '@secagg/dp-noise/internal/mechanism/plan-noise';
+import { leastColluders } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { clusterBudget } from '@secagg/protocol/internal/core/round/budget';
+import { planLayout } from '@secagg/protocol/internal/core/round/planned-layout';
+import { applySignedLayout } from '@secagg/protocol/internal/core/round/signed-layout';
 import { type RoundConfig } from '@secagg/schema';
-import { getAdaptiveMinimum, MAX_WORD_BITS, MINUTE_MS } from '@secagg/schema/internal';
+import { MAX_WORD_BITS } from '@secagg/schema/internal/layout/layout';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type FleetDraft } from './fleet-draft';
 import { planCost } from '../policy/first-plan';
 import { getFirstInterval } from '../policy/vector-options';

@@ -1,9 +1,10 @@
 /** Describes the plan of a new vector fleet: what its noise assumes, what it spends, and how accurate it is. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
-import { type PolicyTerms } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
 import { type ClusterPolicy } from '@secagg/schema';
-import { getAdaptiveMinimum } from '@secagg/schema/internal';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
 import { predictDecayedRho } from '../policy/decay-option';
 import {
   countRounds,

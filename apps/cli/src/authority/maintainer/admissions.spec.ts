@@ -3,15 +3,18 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { askToEnrol, askToRenew, createAuthority, invite, signDocument, verifyFleet } from '@secagg/protocol/internal';
+import { createAuthority } from '@secagg/protocol/internal/core/fleet/authority';
+import { askToEnrol, askToRenew, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
-  DAY_MS,
   enrolmentRequestMessage,
   type InvitationToken,
   policyMessage,
   rosterMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { json } from '../../../test/support/secagg';
 import { readSecret } from '../../base/files';

@@ -6,7 +6,7 @@
  * coordinator's machine. The maintainer never retires or promotes a node, because the coordinator controls which nodes
  * appear absent.
  */
-import { renewsAt } from '@secagg/protocol/internal';
+import { renewsAt } from '@secagg/protocol/internal/core/fleet/enrolment';
 import { type Certificate, SecaggError } from '@secagg/schema';
 import { type RelayedRequest } from '../../fleet-directory/offline-transfer';
 import { listUnrevoked, renewCertificates } from '../signing/documents';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
 import { type Invitation } from '@secagg/schema';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { json } from '../../../test/support/secagg';
 import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { deferAdmissions, fetchLatestResults } from './deferrals';

@@ -1,6 +1,6 @@
 /** Runs the maintainer's passes and reports their events. */
-import { pause } from '@secagg/coordinator-api';
-import { escapeControls } from '@secagg/host';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { escapeControls } from '@secagg/host/terminal-log';
 import { describeFailure } from '../../base/failure';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';

@@ -1,7 +1,9 @@
 /** Lets `status` and the installer see how the maintainer's latest pass ended, because the process survives failures. */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type Environment, readLimitedFile, writeAtomically } from '@secagg/host';
+import { writeAtomically } from '@secagg/host/disk';
+import { readLimitedFile } from '@secagg/host/limited-read';
+import { type Environment } from '@secagg/host/settings/read-settings';
 
 /** The `RuntimeDirectory` of secagg-maintainer.service. It is in memory, and systemd deletes it when the service stops. */
 export const RUNTIME_DIRECTORY = '/run/secagg-maintainer';

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { openSqlite } from '@secagg/journal/sqlite';
 import { createLockFile, isLocked } from '../../base/files';
 import { type Output } from '../../base/output';

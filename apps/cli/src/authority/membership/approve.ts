@@ -1,20 +1,18 @@
 /**
  * Verifies and approves enrolment requests. The authority verifies every request itself, regardless of who relayed it.
  */
-import { formatSuggestion } from '@secagg/host';
+import { formatSuggestion } from '@secagg/host/settings/text-value';
+import { type Authority } from '@secagg/protocol/internal/core/fleet/authority';
 import {
-  type Authority,
-  type FleetView,
-  hex,
   isEnrolled,
   predates,
-  sameBytes,
   type VerifiedEnrolment,
   verifyEnrolment,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate, type Enrolment, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
-import { enrolmentMessage } from '@secagg/schema/internal';
+import { enrolmentMessage } from '@secagg/schema/internal/messages/fleet';
 import { certify, changePolicy } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';

@@ -1,6 +1,7 @@
 /** Issues and renews certificates at the operator's request. */
-import { formatSuggestion } from '@secagg/host';
-import { DAY_MS, type Role } from '@secagg/schema/internal';
+import { formatSuggestion } from '@secagg/host/settings/text-value';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';

@@ -1,6 +1,6 @@
 /** Shows the operator which nodes are running, and which have yet to join. */
 import { type Overview } from '@secagg/client';
-import { describeDecline } from '@secagg/conditions';
+import { describeDecline } from '@secagg/conditions/declines';
 import { listOpenInvitations } from './invitations';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 

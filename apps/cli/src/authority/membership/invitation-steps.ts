@@ -1,7 +1,7 @@
 /** Invites routers, and builds the join command for each. */
 import { accessSync, constants } from 'node:fs';
-import { shellQuote } from '@secagg/host';
-import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol/internal/core/fleet/enrolment';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { issueInvitations, parsePartyName, locateInvitations } from './invitations';
 import { warnAboutMembership } from './membership';
@@ -11,7 +11,7 @@ import { asOperator } from '../signing/operator';
 import { assignRoles, warnAboutCertified } from './invitees';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type ClusterHash } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 interface InviteOptions {
   readonly cluster?: ClusterHash;

@@ -1,10 +1,13 @@
 /** Issues invitations, and records them in the fleet directory so that it can later recognise its own. */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { systemRandom } from '@secagg/host';
-import { hex, type Identity, invite } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { hex, type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash, type Invitation, type PartyId } from '@secagg/schema';
-import { HOUR_MS, invitationMessage, type InvitationToken, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { invitationMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { ignoreSecretsInGit } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord, type InvitationRecord } from '../../fleet-directory/fleet-record';

@@ -1,5 +1,5 @@
 /** Chooses the roles of invited parties and checks their names. */
-import { isClusterMember } from '@secagg/protocol/internal';
+import { isClusterMember } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type PartyId } from '@secagg/schema';
 import { listUnrevoked } from '../signing/documents';
 import { type Invitee } from './invitations';

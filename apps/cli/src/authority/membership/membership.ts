@@ -1,8 +1,11 @@
 /** Checks that the parties in a fleet directory can fill the committee and the rounds that its policy requires. */
-import { shellQuote } from '@secagg/host';
-import { isClusterMember, MIN_HONEST, minCommitteeSize, warnAboutClosedPairs } from '@secagg/protocol/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { minCommitteeSize } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { isClusterMember } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { MIN_HONEST } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { warnAboutClosedPairs } from '@secagg/protocol/internal/policy/terms/pair-minimum';
 import { type Certificate, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { type Role } from '@secagg/schema/internal';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
 import { listUnrevoked, renewCertificates } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';

@@ -1,14 +1,10 @@
 /** Summarises a fleet's documents and certificates. */
-import { hex, storedFreshness } from '@secagg/protocol/internal';
+import { storedFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type FleetPolicy, type FreshnessProof, type Roster, type Signed } from '@secagg/schema';
-import {
-  certificateMessage,
-  DAY_MS,
-  freshnessKeyMessage,
-  freshnessProofMessage,
-  policyMessage,
-  rosterMessage,
-} from '@secagg/schema/internal';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessKeyMessage, freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 

@@ -7,10 +7,12 @@
  */
 import { type CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { formatDetectableTasks, formatRoundEpsilon } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { formatDetectableTasks } from '@secagg/protocol/internal/policy/terms/names';
+import { formatRoundEpsilon } from '@secagg/protocol/internal/policy/wording';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN, isWatchKey } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { CommandError, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';

@@ -7,9 +7,12 @@
  * 3. Check that rounds can run under it, and collect the warnings.
  * 4. Save it, unless this is a dry run. The caller publishes it.
  */
-import { describeAdditions, type FleetFacts, warnAboutChanges, warnAboutLiars } from '@secagg/protocol/internal';
+import { warnAboutChanges } from '@secagg/protocol/internal/policy/describe-terms';
+import { type FleetFacts } from '@secagg/protocol/internal/policy/draft';
+import { describeAdditions } from '@secagg/protocol/internal/policy/protections';
+import { warnAboutLiars } from '@secagg/protocol/internal/policy/terms/pair-minimum';
 import { type ClusterPolicy, createClusterHash, type FleetPolicy } from '@secagg/schema';
-import { policyMessage } from '@secagg/schema/internal';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { addWarnings, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';

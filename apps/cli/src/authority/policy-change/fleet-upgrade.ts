@@ -6,8 +6,10 @@
  * signs and publishes the policy. On a machine that cannot reach the coordinator, it only signs.
  */
 import { existsSync } from 'node:fs';
-import { shellQuote } from '@secagg/host';
-import { DEFAULT_OWNERS, formatRoundEpsilon, POLICY_RELEASE } from '@secagg/protocol/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { DEFAULT_OWNERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { POLICY_RELEASE } from '@secagg/protocol/internal/policy/releases';
+import { formatRoundEpsilon } from '@secagg/protocol/internal/policy/wording';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
 import { CHOICES_FILE } from '../../fleet-directory/cluster-choices';

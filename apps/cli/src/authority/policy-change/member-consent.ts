@@ -1,6 +1,7 @@
 /** Warns the operator about the changes of a policy that the members must consent to. */
 import { existsSync } from 'node:fs';
-import { getReliedTerms, listTermsNeedingConsent, type PolicyTerms } from '@secagg/protocol/internal';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { getReliedTerms, listTermsNeedingConsent } from '@secagg/protocol/internal/policy/weaker-terms';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, isLocalFleet } from '../../fleet-directory/fleet-lookup';

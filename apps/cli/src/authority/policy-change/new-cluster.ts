@@ -1,5 +1,5 @@
 /** Chooses the defaults of a cluster that `secagg fleet policy` adds to an existing fleet. */
-import { DEFAULT_OWNERS } from '@secagg/protocol/internal';
+import { DEFAULT_OWNERS } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { type FleetPolicy } from '@secagg/schema';
 import { UsageError } from '../../base/output';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';

@@ -1,6 +1,6 @@
 /** Finds the nodes whose release may be too old for a policy, from the versions that the coordinator has recorded. */
 import { type Overview } from '@secagg/client';
-import { compareReleases } from '@secagg/protocol/internal';
+import { compareReleases } from '@secagg/protocol/internal/policy/releases';
 
 export interface OldNodes {
   /** The routers whose last poll stated an earlier release. */

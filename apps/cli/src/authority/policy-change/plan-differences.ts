@@ -1,7 +1,7 @@
 /** Compares the terms that `fleet upgrade` gets from the coordinator with the fleet directory's plan. */
-import { formatRoundEpsilon } from '@secagg/protocol/internal';
+import { formatRoundEpsilon } from '@secagg/protocol/internal/policy/wording';
 import { splitSignalKey } from '@secagg/schema';
-import { DEFAULT_TASKS } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { type ConfiguredPlan } from '../policy/configured-terms';
 import { type CatalogueNames } from '../clusters/signed-names';

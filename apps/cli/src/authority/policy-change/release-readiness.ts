@@ -5,7 +5,7 @@
  * reach, and warns about the others.
  */
 import { type Overview } from '@secagg/client';
-import { findRequiredRelease } from '@secagg/protocol/internal';
+import { findRequiredRelease } from '@secagg/protocol/internal/policy/releases';
 import { SecaggError } from '@secagg/schema';
 import { CommandError } from '../../base/output';
 import { withCoordinator } from '../../requests/clients';

@@ -1,7 +1,7 @@
 /** Takes a cluster without signed pairs out of the modes that no longer run. */
-import { hadSampledRounds } from '@secagg/host';
+import { hadSampledRounds } from '@secagg/host/sampled-clusters';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal/messages/round';
 
 /** Returns the policy without the terms of this cluster that signed pairs exclude. */
 export function dropRemovedModes(policy: FleetPolicy, hash: string | undefined): FleetPolicy {

@@ -4,7 +4,7 @@
  * With one owner, all preapproved invitations are in one file. With several owners, each node has its own file. An
  * owner who had the shared file could join under another node's name, and so gain a second committee seat.
  */
-import { type Owners } from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { isWritten } from '../../base/files';
 import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

@@ -1,4 +1,6 @@
-import { createSignedLayout, DAY_MS, DEFAULT_ROUND_PLAN, HOUR_MS } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { estimateCapacity, type SizeTerms } from './capacity';
 import { type PairCluster } from './pair-cluster';
 

@@ -3,29 +3,29 @@
  * no round can run. A round has two limits: its transcript must have space for every router's contribution, and its
  * words must be wide enough for their sum.
  */
-import { MAX_PROVEN_PAIRS, suiteHasRoom } from '@secagg/crypto/internal';
-import { unitsToRho } from '@secagg/dp-noise/internal';
+import { suiteHasRoom } from '@secagg/crypto/internal/suites/suite';
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
 import {
   estimateProvenBytes,
   HEADER_BYTES,
   MAX_CONTRIBUTIONS_BYTES,
-  type PolicyTerms,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/verified-inputs/capacity';
 import { SecaggError } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { MAX_WORD_BITS, wordBitsFor } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
 import {
-  buildSignedFields,
-  clamp,
   countPairs,
-  DAY_MS,
-  DEFAULT_ROUND_PLAN,
   findPairQuota,
-  isWatchKey,
-  MAX_WORD_BITS,
-  requestNorm,
   type SignedPairs,
   WATCHED_PAIR_QUOTA,
-  wordBitsFor,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { TRANSCRIPT_RETENTION_DAYS } from './first-plan';
 import { UsageError, pluralise } from '../../base/output';
 import { type PairCluster } from './pair-cluster';

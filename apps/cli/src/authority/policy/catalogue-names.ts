@@ -1,6 +1,9 @@
 /** Validates and edits the lists of models and tasks whose combinations form a cluster's catalogue. */
-import { formatSuggestion, lookAlike } from '@secagg/host';
-import { DEFAULT_TASKS, isWatchKey, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema/internal';
+import { formatSuggestion, lookAlike } from '@secagg/host/settings/text-value';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { signalKeySchema } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { CommandError, UsageError } from '../../base/output';
 
 export type NameKind = 'model' | 'task';

@@ -1,5 +1,5 @@
 /** Describes and checks the number of routers whose noise a signed policy does not rely on. */
-import { corruptCandidates } from '@secagg/protocol/internal';
+import { corruptCandidates } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { CommandError, pluralise } from '../../base/output';
 

@@ -1,6 +1,7 @@
 /** Describes the faults that a policy's committee tolerates. */
-import { tolerance } from '@secagg/crypto/internal';
-import { minCommitteeSize, type PolicyTerms } from '@secagg/protocol/internal';
+import { tolerance } from '@secagg/crypto/internal/replication/committee';
+import { minCommitteeSize } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
 
 /** Setting up an epoch tolerates fewer absent members than a round does, so it limits how many may stay down. */
 export function describeCommittee(committee: PolicyTerms['committee']): string {

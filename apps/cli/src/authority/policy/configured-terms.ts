@@ -6,9 +6,11 @@
  * a change, and name the command that signs the term.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN, listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { listSignedKeys, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { type FieldOptions } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type LocalPlan, readLocalPlan } from '../../fleet-directory/local-plan';

@@ -1,5 +1,5 @@
-import { explainConflict } from '@secagg/protocol/internal';
-import { type Modes } from '@secagg/schema/internal';
+import { explainConflict } from '@secagg/protocol/internal/policy/conflicts';
+import { type Modes } from '@secagg/schema/internal/modes';
 import { UsageError } from '../../base/output';
 
 /** @throws UsageError if two of the modes cannot be combined */

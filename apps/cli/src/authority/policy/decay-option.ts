@@ -1,7 +1,8 @@
 /** The option `fleet init --decay`, which adjusts each round's noise to the remaining privacy budget. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
-import { createDecayAllocation } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { createDecayAllocation } from '@secagg/protocol/internal/core/coordinator/ledger';
 import { type ClusterPolicy } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
 import { UsageError } from '../../base/output';

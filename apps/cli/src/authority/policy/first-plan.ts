@@ -4,10 +4,12 @@
  * limits.
  */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
-import { createDecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { createDecayAllocation } from '@secagg/protocol/internal/core/coordinator/ledger';
+import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal/core/round/budget';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { predictDecayedRho } from './decay-option';
 import { pluralise } from '../../base/output';
 import { type ClusterConfiguration } from '../../base/configuration-types';

@@ -2,9 +2,10 @@
  * The settings with which `fleet init` and `cluster watch` make a cluster watch models. The nodes of such a cluster
  * compare the watched models' answers with a judge, and the rounds add up the verdicts to detect regressions.
  */
-import { lookAlike } from '@secagg/host';
+import { lookAlike } from '@secagg/host/settings/text-value';
 import { SecaggError } from '@secagg/schema';
-import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { oneModel } from '../../base/parse';
 import { UsageError } from '../../base/output';
 import { rejectConflicts } from './conflicts';

@@ -3,23 +3,17 @@
  * the other commands through ../policy-change/change-policy.ts.
  */
 import { randomBytes } from 'node:crypto';
-import { lookAlike } from '@secagg/host';
-import {
-  type Authority,
-  describeLayout,
-  describePairs,
-  describePeriods,
-  describeReaders,
-  type FleetFacts,
-  listDeclined,
-  type NamedProtection,
-  planMinimum,
-  type PlannedPolicy,
-  type PolicyChoices,
-  type PolicyTerms,
-  signPolicy,
-  warnAboutTerms,
-} from '@secagg/protocol/internal';
+import { lookAlike } from '@secagg/host/settings/text-value';
+import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol/internal/core/fleet/authority';
+import { type PolicyChoices } from '@secagg/protocol/internal/policy/choices';
+import { describePairs, warnAboutTerms } from '@secagg/protocol/internal/policy/describe-terms';
+import { type FleetFacts } from '@secagg/protocol/internal/policy/draft';
+import { type PlannedPolicy } from '@secagg/protocol/internal/policy/plan-policy';
+import { listDeclined, type NamedProtection } from '@secagg/protocol/internal/policy/protections';
+import { describeLayout } from '@secagg/protocol/internal/policy/terms/measures';
+import { planMinimum } from '@secagg/protocol/internal/policy/terms/pair-minimum';
+import { describePeriods } from '@secagg/protocol/internal/policy/terms/periods';
+import { describeReaders } from '@secagg/protocol/internal/policy/terms/readers';
 import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
 import { CommandError, type WithWarnings } from '../../base/output';
 import { addChoices } from '../../fleet-directory/cluster-choices';

@@ -1,5 +1,6 @@
 import { type ClusterPolicy } from '@secagg/schema';
-import { type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 
 export type PairCluster = ClusterPolicy & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
 

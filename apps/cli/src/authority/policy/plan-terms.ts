@@ -1,4 +1,5 @@
-import { planPolicy, TermError } from '@secagg/protocol/internal';
+import { planPolicy } from '@secagg/protocol/internal/policy/plan-policy';
+import { TermError } from '@secagg/protocol/internal/policy/term';
 import { CommandError, UsageError } from '../../base/output';
 
 /**

@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterPolicy } from '@secagg/schema';
-import { policyMessage, signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { policyMessage } from '@secagg/schema/internal/messages/fleet';
 import { json, secagg } from '../../../test/support/secagg';
 
 let folder: string;

@@ -1,6 +1,9 @@
 /** Adds the options of the declared terms to a command, and those that select a cluster or its defaults. */
-import { type OptionsOf } from '@secagg/host';
-import { type Owners, type Term, OPTION_TERMS, type TermOptions } from '@secagg/protocol/internal';
+import { type OptionsOf } from '@secagg/host/typed-command';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { OPTION_TERMS } from '@secagg/protocol/internal/policy/all-terms';
+import { type TermOptions } from '@secagg/protocol/internal/policy/choices';
+import { type Term } from '@secagg/protocol/internal/policy/term';
 import { type Command as Commander, Option } from 'commander';
 import { type Command } from '../../base/output';
 import * as parsers from '../../base/parse';

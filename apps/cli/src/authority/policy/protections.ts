@@ -1,14 +1,10 @@
 /** Reads the owners of a cluster and the protections that its operator has declined, which a policy does not show. */
-import {
-  hasOneOwnerLimit,
-  listDeclined,
-  listMissing,
-  type NamedProtection,
-  type Owners,
-  type SignedCluster,
-} from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { type SignedCluster } from '@secagg/protocol/internal/policy/draft';
+import { listDeclined, listMissing, type NamedProtection } from '@secagg/protocol/internal/policy/protections';
+import { hasOneOwnerLimit } from '@secagg/protocol/internal/policy/terms/request-limit';
 import { type ClusterPolicy } from '@secagg/schema';
-import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
 import { readChoices } from '../../fleet-directory/cluster-choices';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 

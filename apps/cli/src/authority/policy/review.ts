@@ -1,6 +1,7 @@
 /** Checks the next policy of an existing cluster with signed pairs against the coordinator's plan. */
 import { isDeepStrictEqual } from 'node:util';
-import { listChanges, type PolicyTerms } from '@secagg/protocol/internal';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { listChanges } from '@secagg/protocol/internal/policy/describe-terms';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { findLocalPlan } from './configured-terms';

@@ -1,7 +1,9 @@
 /** Describes the schedule of a vector cluster, and warns about settings that cannot work. */
-import { isCheaperThanPad, type PolicyTerms } from '@secagg/protocol/internal';
+import { type PolicyTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { isCheaperThanPad } from '@secagg/protocol/internal/core/round/choose-suite';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DAY_MS, formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type VectorSettings } from './vector-options';
 import { pluralise } from '../../base/output';
 

@@ -3,15 +3,10 @@
  * either vectors or the reward signals of model–task pairs, and `fleet init` selects vectors if any vector option is
  * given.
  */
-import { type OptionsOf } from '@secagg/host';
+import { type OptionsOf } from '@secagg/host/typed-command';
 import { type VectorShape } from '@secagg/schema';
-import {
-  DEFAULT_ROUND_PLAN,
-  MAX_EXAMPLES,
-  MAX_L2_BOUND,
-  MAX_VECTOR_LENGTH,
-  MIN_L2_BOUND,
-} from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { MAX_EXAMPLES, MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND } from '@secagg/schema/internal/layout/vector';
 import { UsageError, type Command } from '../../base/output';
 import { positive, positiveCount } from '../../base/parse';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';

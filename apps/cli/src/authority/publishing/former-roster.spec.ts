@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { verifyFleet } from '@secagg/protocol/internal';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { AuthorityCopy } from '../../../test/support/authority-copy';
 import { checkFormerRoster, verifyUnderFormerKey } from './former-roster';
 import { handOver } from './hand-over';

@@ -2,9 +2,11 @@
  * Compares a publication with a published roster that a former key of the authority signed. A thief may have signed
  * that roster, so it can only cause a rejection, and nothing in it is merged.
  */
-import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError } from '@secagg/schema';
-import { type HandOver, handOverMessage, rosterMessage, unlessRefused } from '@secagg/schema/internal';
+import { type HandOver, handOverMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { isOutcomeUnknown } from '../../base/failure';
 import { CommandError } from '../../base/output';

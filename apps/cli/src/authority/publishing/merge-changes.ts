@@ -2,7 +2,7 @@
  * Collects the writes of a merge, because each write of a revocation or a serial number replaces files that grow with
  * the fleet. Their order ensures that an interrupted merge readmits no party.
  */
-import { type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Certificate, type PartyId, type Signed } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { addRevoked, updateRevocations } from '../../fleet-directory/revocation-history';

@@ -2,9 +2,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askToRenew, hex, verifyFleet } from '@secagg/protocol/internal';
+import { askToRenew } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { random } from '@secagg/test-support/random';
 import { type Applicant, AuthorityCopy } from '../../../test/support/authority-copy';
 import { withMergeWarnings } from './publish';

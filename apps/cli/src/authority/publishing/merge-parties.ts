@@ -3,9 +3,10 @@
  * the other side has admitted the party since. Otherwise, the more recent certificate is chosen.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { hex, sameBytes, sameDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate, type PartyId, type Signed } from '@secagg/schema';
-import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { readRevocations, type RevocationHistory } from '../../fleet-directory/revocation-history';
 import {

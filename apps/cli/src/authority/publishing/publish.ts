@@ -1,10 +1,10 @@
 /** Publishes fleet documents to coordinators and nodes, which accept them through the same API. */
-import { readCoordinatorTrust } from '@secagg/host';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { type FleetDocuments, type FleetView } from '@secagg/protocol/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { type FleetDocuments, type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
-import { rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { addWarnings, CommandResult, CommandError, UsageError } from '../../base/output';

@@ -3,9 +3,10 @@
  * a copy of the directory, and the next documents must build on those.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/protocol/internal';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes, sameDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { SecaggError, type Signed } from '@secagg/schema';
-import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { listUnrevoked } from '../signing/documents';
 import { completeRoster, renewRoster } from '../signing/renewals';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

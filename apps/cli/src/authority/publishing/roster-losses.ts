@@ -3,7 +3,8 @@
  * either the directory has no key, or a former key signed the published roster. It changes nothing.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, sameBytes } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { readRevocations, type Revocation } from '../../fleet-directory/revocation-history';

@@ -1,5 +1,6 @@
 /** Resolves serial numbers that two copies of the fleet directory have used for different parties. */
-import { BACKDATED_MS, type FleetView } from '@secagg/protocol/internal';
+import { BACKDATED_MS } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { normaliseSerials } from '../../fleet-directory/own-record';

@@ -1,5 +1,6 @@
 /** Makes the number of assumed colluders rise with the roster, unless the operator has chosen it. */
-import { type ChosenMinimums, fitChosenMinimum, followColluders } from '@secagg/protocol/internal';
+import { type ChosenMinimums } from '@secagg/protocol/internal/policy/draft';
+import { fitChosenMinimum, followColluders } from '@secagg/protocol/internal/policy/terms/participants';
 import { type ClusterPolicy } from '@secagg/schema';
 import { readChoices } from '../../fleet-directory/cluster-choices';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

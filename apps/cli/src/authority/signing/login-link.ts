@@ -1,4 +1,4 @@
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { signRequest } from './operator';
 
 /** Returns a secret, single-use link that logs an operator in to the coordinator's dashboard. */

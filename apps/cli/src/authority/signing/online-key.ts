@@ -1,10 +1,13 @@
 /** Authorises an online key and signs freshness statements with it. */
 import { generateIdentityKey, wipe } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { systemRandom } from '@secagg/host';
-import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { systemRandom } from '@secagg/host/identity-file';
+import { lendFreshnessKey, signFreshnessWithKey } from '@secagg/protocol/internal/core/fleet/freshness';
+import { hex, sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Signed } from '@secagg/schema';
-import { DAY_MS, freshnessKeyMessage, HOUR_MS, rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessKeyMessage } from '@secagg/schema/internal/messages/freshness';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { getStatementLifetime, writeStatement } from './documents';
 import { readSecret, replaceSecret } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

@@ -1,11 +1,11 @@
 /** Signs operator requests with the key of a party that has the operator role. */
 import { join } from 'node:path';
 import { wipe } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { readIdentityFile, systemRandom, takeStoreKey, wipeStoreKey } from '@secagg/host';
-import { type Identity, sameBytes, signDocument } from '@secagg/protocol/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { readIdentityFile, systemRandom, takeStoreKey, wipeStoreKey } from '@secagg/host/identity-file';
+import { type Identity, sameBytes, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterHash, type Signed } from '@secagg/schema';
-import { operatorRequestMessage, type RoundOverrides } from '@secagg/schema/internal';
+import { operatorRequestMessage, type RoundOverrides } from '@secagg/schema/internal/messages/operator';
 import { readCertificate } from '../../fleet-directory/fleet-directory';
 import { cliSettings } from '../../base/cli-settings';
 

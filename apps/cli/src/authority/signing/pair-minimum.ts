@@ -1,6 +1,7 @@
 /** Makes the cap of a minimum per pair follow the noise, which changes with the roster and the coordinator's plan. */
-import { shellQuote } from '@secagg/host';
-import { type ExpectedRound, planMinimum } from '@secagg/protocol/internal';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { type ExpectedRound } from '@secagg/protocol/internal/core/round/pair-minimum';
+import { planMinimum } from '@secagg/protocol/internal/policy/terms/pair-minimum';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';

@@ -1,7 +1,10 @@
 /** Makes the signed minimum of a cluster with periods follow the number of its routers. */
-import { applyPeriodQuorum, type ChosenMinimums, getLowestMinimum, isClusterMember } from '@secagg/protocol/internal';
+import { isClusterMember } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { applyPeriodQuorum } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { type ChosenMinimums } from '@secagg/protocol/internal/policy/draft';
+import { getLowestMinimum } from '@secagg/protocol/internal/policy/terms/quorum-reliance';
 import { type Certificate, type ClusterPolicy } from '@secagg/schema';
-import { rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 function listRouters(certificates: readonly Certificate[], revokedSerials: readonly number[]): string[] {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { json } from '../../../test/support/secagg';
 import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { readStatement, renewStatement } from './renewals';

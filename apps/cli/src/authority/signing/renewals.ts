@@ -4,9 +4,13 @@
  * Certificates are renewed without a request, because a coordinator could otherwise shrink the roster by withholding
  * requests.
  */
-import { documentHash, isRenewalDue, sameBytes } from '@secagg/protocol/internal';
+import { isRenewalDue } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { documentHash } from '@secagg/protocol/internal/core/fleet/freshness';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Freshness, type Roster } from '@secagg/schema';
-import { DAY_MS, freshnessMessage, rosterMessage } from '@secagg/schema/internal';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessMessage } from '@secagg/schema/internal/messages/freshness';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import {
   changePolicy,
   getPolicyStart,

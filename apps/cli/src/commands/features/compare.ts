@@ -1,5 +1,5 @@
 /** The `compare` command, which looks for a cheaper model on a file of prompts. */
-import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/comparison';
+import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/comparison/evaluation';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
 import { checkOutputFile } from '../../base/files';
 import { command } from '../command';

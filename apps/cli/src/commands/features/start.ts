@@ -1,7 +1,8 @@
 /** The `start` command, which sets up and runs a single node that needs no fleet. */
-import { DEFAULT_LIMITS, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
+import { DEFAULT_LIMITS } from '@secagg/comparison/budget';
+import { GOALS, MAX_TOLERANCE } from '@secagg/comparison/evaluation';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
-import { formatHookVariables, getGatewayUrl } from '@secagg/host';
+import { formatHookVariables, getGatewayUrl } from '@secagg/host/gateway-lines';
 import { command } from '../command';
 import { describeComparisons, parseTraffic } from '../../features/compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../../features/compare/options';

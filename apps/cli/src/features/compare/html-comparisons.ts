@@ -1,5 +1,8 @@
 /** Lists every comparison in the HTML report. The filter uses only CSS, because the report runs no script. */
-import { escapeHtml, formatRequest, type Outcome, type Recommendation } from '@secagg/comparison';
+import { formatRequest } from '@secagg/comparison/chat';
+import { escapeHtml } from '@secagg/comparison/plot';
+import { type Recommendation } from '@secagg/comparison/report-schema';
+import { type Outcome } from '@secagg/comparison/tally';
 import { type Example } from './replay';
 
 const MAX_TEXT_LENGTH = 8000;

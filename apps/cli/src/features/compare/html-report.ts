@@ -1,13 +1,7 @@
 /** Writes the report as one HTML file that loads nothing and runs no script. */
-import {
-  CANDIDATE_COLUMNS,
-  type CandidateRow,
-  drawPlot,
-  escapeHtml,
-  explainColumns,
-  listCandidateRows,
-  type Recommendation,
-} from '@secagg/comparison';
+import { CANDIDATE_COLUMNS, type CandidateRow, explainColumns, listCandidateRows } from '@secagg/comparison/display';
+import { drawPlot, escapeHtml } from '@secagg/comparison/plot';
+import { type Recommendation } from '@secagg/comparison/report-schema';
 import { element, FILTER_STYLE, renderComparisons } from './html-comparisons';
 import { type Example } from './replay';
 

@@ -1,17 +1,13 @@
 /** Compares models on a file of prompts, and writes the report. */
 import { accessSync, constants, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import {
-  CAVEATS,
-  describeCallFailure,
-  describeSkips,
-  formatCandidateLines,
-  formatDollars,
-  listEntryNotes,
-  type Rules,
-} from '@secagg/comparison';
+import { describeCallFailure } from '@secagg/comparison/call';
+import { formatCandidateLines, listEntryNotes } from '@secagg/comparison/display';
+import { type Rules } from '@secagg/comparison/evaluation';
+import { CAVEATS, formatDollars } from '@secagg/comparison/format';
+import { describeSkips } from '@secagg/comparison/skip-reasons';
 import { GatewayClient, KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { getErrorMessage, HostFault, toHostFault } from '@secagg/host';
+import { getErrorMessage, HostFault, toHostFault } from '@secagg/host/faults';
 import { renderReport } from './html-report';
 import { PaidCalls } from './paid-calls';
 import { describeColumns, describeIgnoredText } from './prompt-columns';

@@ -1,9 +1,13 @@
 /** Enables a node's comparisons for `secagg start`, and explains what they send and cost. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
+import { ADVANCE_DAYS } from '@secagg/comparison/budget';
+import { formatDollars } from '@secagg/comparison/format';
+import { ALL_TRAFFIC } from '@secagg/comparison/logged-call';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { commonVariables, readKeyText, readSettings, shellQuote } from '@secagg/host';
+import { readKeyText } from '@secagg/host/key-file';
+import { commonVariables, readSettings } from '@secagg/host/settings/read-settings';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';

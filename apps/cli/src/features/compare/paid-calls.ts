@@ -1,12 +1,8 @@
 /** Makes calls within a spending limit, and stores their answers so that a later run does not pay for them again. */
-import { backoffDelay, pause } from '@secagg/coordinator-api';
-import {
-  type Answer,
-  type CallFailure,
-  type ChatRequest,
-  describeCallFailure,
-  formatDollars,
-} from '@secagg/comparison';
+import { backoffDelay, pause } from '@secagg/coordinator-api/http/backoff';
+import { type CallFailure, describeCallFailure } from '@secagg/comparison/call';
+import { type Answer, type ChatRequest } from '@secagg/comparison/chat';
+import { formatDollars } from '@secagg/comparison/format';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { Database } from '@secagg/journal/sqlite';
 import { hashJson } from './prompt-file';

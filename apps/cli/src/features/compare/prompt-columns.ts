@@ -1,5 +1,5 @@
 /** Tracks which columns reach the models, so that no part of a prompt is dropped silently. */
-import { toFields } from '@secagg/comparison';
+import { toFields } from '@secagg/comparison/logged-call';
 import { normaliseName } from '@secagg/row-files';
 
 /** In order of preference. */

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { MAX_ROW_BYTES } from '@secagg/row-files';
 import { createPayload } from '@secagg/test-support/mock-gateway';
 import * as fc from 'fast-check';

@@ -1,8 +1,10 @@
 /** Reads LiteLLM's payloads, OpenAI's batch and fine-tuning files, and CSV. The content decides the format. */
 import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import { addToMix, createMix, readBill, type SkipReason, toFields, type TrafficMix } from '@secagg/comparison';
-import { InvalidValueError } from '@secagg/host';
+import { readBill, toFields } from '@secagg/comparison/logged-call';
+import { type SkipReason } from '@secagg/comparison/skip-reasons';
+import { addToMix, createMix, type TrafficMix } from '@secagg/comparison/traffic-mix';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type FileRow, readRows } from '@secagg/row-files';
 import { CommandError } from '../../base/output';
 import { type Columns, splitNames } from './prompt-columns';

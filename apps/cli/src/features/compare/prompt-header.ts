@@ -1,5 +1,5 @@
 /** Selects the header of a CSV file of prompts, which may follow a title or other notes. */
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type HeaderCandidate } from '@secagg/row-files';
 import { PROMPT_COLUMNS, splitNames } from './prompt-columns';
 

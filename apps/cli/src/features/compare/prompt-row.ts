@@ -1,6 +1,8 @@
 /** Converts one row of a file of prompts to a request. */
-import { readRequest, readSample, type Sample, type SkipReason, toFields } from '@secagg/comparison';
-import { InvalidValueError } from '@secagg/host';
+import { readRequest } from '@secagg/comparison/chat';
+import { readSample, type Sample, toFields } from '@secagg/comparison/logged-call';
+import { type SkipReason } from '@secagg/comparison/skip-reasons';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type FileRow, normaliseName } from '@secagg/row-files';
 import { type Columns, PROMPT_COLUMNS, recordColumns, splitNames } from './prompt-columns';
 

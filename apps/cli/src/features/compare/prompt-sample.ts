@@ -1,5 +1,6 @@
 /** Retains the prompts with the lowest hashes, which are a random sample that does not depend on the file's order. */
-import { parseSample, type Sample, serializeSample } from '@secagg/comparison';
+import { type Sample } from '@secagg/comparison/logged-call';
+import { parseSample, serializeSample } from '@secagg/comparison/sample-json';
 
 const LIMITS = { prompts: 20_000, bytes: 24 * 1024 * 1024 };
 /** The sample may exceed its limits by this factor, so that it is rarely sorted. */

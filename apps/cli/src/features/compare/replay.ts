@@ -2,34 +2,28 @@
  * Runs one evaluation on a list of prompts. Its choices depend only on the prompts and the answers, so an interrupted run
  * resumes by repeating its steps with the stored answers.
  */
+import { type CallFailure, type CallModel, describeCallFailure } from '@secagg/comparison/call';
+import { type ChatRequest, formatRequest } from '@secagg/comparison/chat';
+import { sumBy } from '@secagg/comparison/counts';
 import {
   addComparison,
   addUnfinishedTest,
   addVerdictProblem,
-  type CallFailure,
-  type CallModel,
-  type ChatRequest,
   checkJudge,
   type Evaluation,
   createEvaluation,
-  createMix,
-  describeCallFailure,
-  formatCauses,
-  formatRequest,
   isJudgeRejected,
   isVerdictProblem,
-  type JudgedComparison,
-  listProspects,
-  type Prices,
-  type Recommendation,
-  reportEvaluation,
   type Rules,
-  runComparison,
-  computeCost,
-  sumBy,
-  type TrafficMix,
   updateRecommendation,
-} from '@secagg/comparison';
+} from '@secagg/comparison/evaluation';
+import { formatCauses } from '@secagg/comparison/format';
+import { type Prices, computeCost } from '@secagg/comparison/prices';
+import { reportEvaluation } from '@secagg/comparison/report';
+import { type Recommendation } from '@secagg/comparison/report-schema';
+import { type JudgedComparison, runComparison } from '@secagg/comparison/run-comparison';
+import { listProspects } from '@secagg/comparison/search';
+import { createMix, type TrafficMix } from '@secagg/comparison/traffic-mix';
 import { hashJson } from './prompt-file';
 import { type Prompt } from './prompt-sample';
 import { pluralise } from '../../base/output';

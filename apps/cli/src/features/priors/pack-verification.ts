@@ -9,17 +9,15 @@ import {
   missingRounds,
   recomputePriors,
   type RoundSource,
-} from '@secagg/priors/internal';
+} from '@secagg/priors/internal/pack';
 import { SecaggError } from '@secagg/schema';
-import { decisionProofMessage } from '@secagg/schema/internal';
-import { type AuditedRound, auditTranscript } from '@secagg/protocol';
-import {
-  auditFiles,
-  publishedResult,
-  roundEvidence,
-  verifyDecisionProof,
-  verifyFleet,
-} from '@secagg/protocol/internal';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
+import { type AuditedRound } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol/internal/auditor/audit-round';
+import { verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { auditFiles } from '@secagg/protocol/internal/auditor/transcript-files';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal/core/result/published-result';
 import { clusterName, type KeyFinder } from '../../fleet-directory/fleet-lookup';
 import { readTranscriptFiles } from '../../verification/transcript-files';
 import { type Verdict } from '../../verification/verdict';

@@ -1,9 +1,12 @@
 /** Describes the data and the cost of shared comparisons for a node's owner. */
-import { ALL_TRAFFIC, computeCost, formatDollars, sumBy } from '@secagg/comparison';
+import { sumBy } from '@secagg/comparison/counts';
+import { formatDollars } from '@secagg/comparison/format';
+import { ALL_TRAFFIC } from '@secagg/comparison/logged-call';
+import { computeCost } from '@secagg/comparison/prices';
 import { GatewayClient, KEY_VARIABLE, readPriceFile } from '@secagg/gateway-client';
 import { isSharing, type SharingSettings } from '@secagg/node-comparison/settings';
 import { estimateNeededCap } from '@secagg/node-comparison/sharing/compare-pair';
-import { type WatchList } from '@secagg/schema/internal';
+import { type WatchList } from '@secagg/schema/internal/signal/watch-keys';
 import {
   type ComparisonSetUp,
   describeOptOut,

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { createAliases, parseAliases } from '@secagg/gateway-formats/aliases';
-import { formatWithVariable, type OptionsOf, shellQuote } from '@secagg/host';
+import { formatWithVariable, shellQuote } from '@secagg/host/shell-quote';
+import { type OptionsOf } from '@secagg/host/typed-command';
 import { comparisonSettings } from '@secagg/node-comparison/settings';
-import { type WatchList } from '@secagg/schema/internal';
+import { type WatchList } from '@secagg/schema/internal/signal/watch-keys';
 import {
   type ComparisonSetUp,
   parseTraffic,

@@ -1,5 +1,5 @@
 /** Enables or disables shared comparisons in a member's configuration. */
-import { parseWatchKeys } from '@secagg/schema/internal';
+import { parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { parseNameArguments } from '../../base/parse';
 import {
   getConfigPath,

@@ -1,7 +1,8 @@
 /** Lets the nginx site follow a certificate that certbot renews, through two links and a hook that reloads nginx. */
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { readAuthorities, shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
+import { readAuthorities } from '@secagg/host/tls/certificate-path';
 import { isValidFor } from '../certificates';
 import { type Plan } from '../plan';
 import { formatCommand } from '../../system/machine';

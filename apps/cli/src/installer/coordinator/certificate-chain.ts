@@ -1,6 +1,6 @@
 /** Checks that clients can get from the site's certificate to a root, which `nginx -t` does not check. */
 import { type X509Certificate } from 'node:crypto';
-import { buildPath, isSelfSigned, readAuthorities } from '@secagg/host';
+import { buildPath, isSelfSigned, readAuthorities } from '@secagg/host/tls/certificate-path';
 import { CommandError } from '../../base/output';
 import { listTrusted, type ServerIdentity } from '../certificates';
 import { type Plan } from '../plan';

@@ -1,9 +1,12 @@
 /** Reads and checks the operator's copy of fleet/parties/coordinator. */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, isAbsolute, join, normalize, resolve } from 'node:path';
-import { type Environment, nextIdentityFile } from '@secagg/host';
-import { sameBytes, verifyFleet } from '@secagg/protocol/internal';
-import { unlessRefused, withoutNulls } from '@secagg/schema/internal';
+import { nextIdentityFile } from '@secagg/host/identity-file';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
+import { withoutNulls } from '@secagg/schema/internal/input';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { FleetDirectory, readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { jsonText, readBytes, readJson } from '../../base/files';
 import { CommandError } from '../../base/output';

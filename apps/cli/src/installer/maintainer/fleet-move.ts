@@ -4,8 +4,9 @@
  */
 import { existsSync, lstatSync, readdirSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { createDirectories, getErrorMessage, syncPath } from '@secagg/host';
-import { sameBytes } from '@secagg/protocol/internal';
+import { createDirectories, syncPath } from '@secagg/host/disk';
+import { getErrorMessage } from '@secagg/host/faults';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { readBytes, withFileLock } from '../../base/files';
 import { CommandError } from '../../base/output';
 import { changeDirectory, inspectDirectory } from '../accounts';

@@ -1,5 +1,6 @@
 /** Describes an error of `join` for the user of the installer, who selects the directory and the CA differently. */
-import { isTlsCode, readCoordinatorTrust } from '@secagg/host';
+import { isTlsCode } from '@secagg/host/contact-problem';
+import { readCoordinatorTrust } from '@secagg/host/installed-ca';
 import { SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../base/failure';
 import { describeTakenName, TakenNameError } from '../../joining/rejoin';

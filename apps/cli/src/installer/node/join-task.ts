@@ -4,9 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readLimitedInput } from '@secagg/host';
-import { verifyFleet } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema/internal';
+import { readLimitedInput } from '@secagg/host/limited-read';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { checkJoinOptions, type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
-import { sameDocument } from '@secagg/protocol/internal';
-import { invitationMessage, type InvitationToken } from '@secagg/schema/internal';
+import { sameDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { invitationMessage, type InvitationToken } from '@secagg/schema/internal/messages/fleet';
 import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../../invitation-format/invitation-file';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';

@@ -1,9 +1,10 @@
 /** Plans `secagg service install node`. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseServiceUrl } from '@secagg/coordinator-api';
-import { type Environment, toVariableName } from '@secagg/host';
-import { type InvitationToken } from '@secagg/schema/internal';
+import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { toVariableName } from '@secagg/host/settings/setting';
+import { type InvitationToken } from '@secagg/schema/internal/messages/fleet';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { type JoinOptions } from '../../joining/join';
 import { CommandError, UsageError } from '../../base/output';

@@ -1,7 +1,9 @@
 /** Reads which files the coordinator and a node on this machine use. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type Environment, nextIdentityFile, previousStoreKeyFile, toVariableName } from '@secagg/host';
+import { nextIdentityFile, previousStoreKeyFile } from '@secagg/host/identity-file';
+import { type Environment } from '@secagg/host/settings/read-settings';
+import { toVariableName } from '@secagg/host/settings/setting';
 import {
   COORDINATOR_SETTINGS,
   FORMER_USER,

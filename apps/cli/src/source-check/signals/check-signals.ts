@@ -1,6 +1,8 @@
 /** Proposes a fleet for a sample of one router's signals, and reports what its node would count. */
 import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/signal-replay';
-import { addTotals, formatDuration, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { ROUTED_REQUESTS_NOTE } from '@secagg/schema/internal/signal/declarations';
+import { addTotals, sumPairs } from '@secagg/schema/internal/signal/totals';
 import { CommandError, CommandResult, ExitWithStatus } from '../../base/output';
 import { getExecutable } from '../../base/own-command';
 import { replaySignals } from '../node-thread';

@@ -1,8 +1,8 @@
 /** Formats the commands that create a proposed fleet, in production and as a trial on this machine. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatWithVariable } from '@secagg/host';
-import { recommendQuorum } from '@secagg/protocol/internal';
+import { formatWithVariable } from '@secagg/host/shell-quote';
+import { recommendQuorum } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { FLEET_NAME } from '../../authority/init/fleet-definition';
 import { formatCommand } from '../../base/format-command';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

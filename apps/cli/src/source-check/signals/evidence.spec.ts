@@ -1,4 +1,4 @@
-import { parseLocalSignal } from '@secagg/schema/internal';
+import { parseLocalSignal } from '@secagg/schema/internal/signal/local-signal';
 import * as fc from 'fast-check';
 import { gatherEvidence } from './evidence';
 

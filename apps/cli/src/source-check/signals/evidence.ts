@@ -3,15 +3,13 @@
  * schedule, because the fleet publishes those, and epsilon does not cover their choice.
  */
 import { type RequestSignal, splitSignalKey } from '@secagg/schema';
-import {
-  checkEntries,
-  GENERAL_TASK,
-  isWatchKey,
-  MAX_LAYOUT_KEYS,
-  OPTIONAL_MEASURES,
-  parseLocalSignal,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { checkEntries } from '@secagg/schema/internal/signal/declarations';
+import { parseLocalSignal } from '@secagg/schema/internal/signal/local-signal';
+import { OPTIONAL_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { canBeListed } from '../../base/parse';
 import { contradict, type Finding, note } from './finding';
 import { type ValidSignal } from './read-sample';

@@ -2,15 +2,12 @@
  * Predicts an average round of a fleet in which every router has the sample's traffic. The expected sums pass through
  * the code with which a node encodes, the committee opens and the services publish a real round.
  */
-import { decodeUnscreened, getFleetVariance, openSums, serveRounds } from '@secagg/protocol/internal';
+import { decodeUnscreened, getFleetVariance, openSums, serveRounds } from '@secagg/protocol/internal/local/round-model';
 import { type DecodedSums, type KeyDetails, type RewardSignal } from '@secagg/schema';
-import {
-  encodeAndReport,
-  SIGNAL_MEASURES,
-  readDisplayedValue,
-  reportTotals,
-  type SignalTotals,
-} from '@secagg/schema/internal';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { encodeAndReport, reportTotals } from '@secagg/schema/internal/layout/signal-report';
+import { SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { type SignalTotals } from '@secagg/schema/internal/signal/totals';
 import { type PlannedRounds } from '../../authority/init/plan-rounds';
 import { type RoundTraffic } from './round-traffic';
 

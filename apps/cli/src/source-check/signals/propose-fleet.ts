@@ -1,15 +1,12 @@
 /** Turns the evidence and the owner's choices into a fleet's options, and derives the terms that they produce. */
-import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
 import { type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
-import { type Owners } from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { type PartyId } from '@secagg/schema';
-import {
-  countListedPairs,
-  DEFAULT_MEASURES,
-  getSignedBounds,
-  partyId,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { getSignedBounds, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { countListedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { partyId } from '@secagg/schema/internal/messages/fields';
+import { DEFAULT_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
 import { FLEET_NAME, type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';

@@ -1,10 +1,11 @@
 /** Reads the files of one router's signals. */
 import { createReadStream, statSync } from 'node:fs';
 import { BareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
-import { InvalidValueError } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { readJsonRows, streamText } from '@secagg/row-files';
 import { type RequestSignal, SecaggError } from '@secagg/schema';
-import { MAX_LAYOUT_KEYS, parseLocalSignal } from '@secagg/schema/internal';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { parseLocalSignal } from '@secagg/schema/internal/signal/local-signal';
 import { checkFilePath } from '../../base/files';
 import { CommandError } from '../../base/output';
 

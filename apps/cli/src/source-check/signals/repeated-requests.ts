@@ -1,6 +1,7 @@
 /** Searches the counts of a sample for signs that a request is in several signals. These checks are heuristics. */
 import { type RequestSignal } from '@secagg/schema';
-import { formatNames, HOUR_MS } from '@secagg/schema/internal';
+import { formatNames } from '@secagg/schema/internal/layout/signal-report';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { contradict, type Finding, note } from './finding';
 import { groupByPair, listEntries, listSteps } from './series';
 

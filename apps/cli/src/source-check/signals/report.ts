@@ -1,12 +1,9 @@
 /** The result of `check-source --signals`, and its text form. */
 import { type DecodedSums } from '@secagg/schema';
-import {
-  formatDuration,
-  listMeasureNotes,
-  QUANTITIES,
-  type Quantity,
-  type SignalWarning,
-} from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { listMeasureNotes } from '@secagg/schema/internal/layout/measure-notes';
+import { type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
+import { QUANTITIES, type Quantity } from '@secagg/schema/internal/signal/quantities';
 import { alignColumns, pluralise } from '../../base/output';
 import { readCell } from '../../rounds/result-cells';
 import { formatCell } from '../../rounds/result-output';

@@ -1,5 +1,6 @@
 /** Summarises what one router contributes to the rounds of a sample. */
-import { addTotals, findScales, type SignalTotals } from '@secagg/schema/internal';
+import { findScales } from '@secagg/schema/internal/layout/encode-totals';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
 import { type PlannedRounds } from '../../authority/init/plan-rounds';
 
 type PairTotals = SignalTotals['pairs'][string];

@@ -1,6 +1,6 @@
 /** Remarks on means that look rounded. This is never a contradiction, because an exact mean can also be short. */
 import { type RequestSignal } from '@secagg/schema';
-import { CONTINUOUS_MEASURES, type SignalMeasure } from '@secagg/schema/internal';
+import { CONTINUOUS_MEASURES, type SignalMeasure } from '@secagg/schema/internal/signal/measures';
 import { type Finding, note } from './finding';
 import { groupByPair, listSteps, type SignalEntry } from './series';
 

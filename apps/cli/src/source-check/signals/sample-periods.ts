@@ -1,5 +1,5 @@
 /** Measures the time that a sample covers. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type ValidSignal } from './read-sample';
 import { listSteps } from './series';
 

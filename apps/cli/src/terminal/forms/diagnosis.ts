@@ -1,6 +1,6 @@
 /** The terminal forms of `status`, `doctor`, `check-source` and `preview`. If one fails, its report already lists the fixes. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
-import { shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host/shell-quote';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type Diagnosis } from '../../doctor/finding';
 import { type Preview } from '../../preview/report';

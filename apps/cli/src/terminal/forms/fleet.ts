@@ -1,7 +1,7 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
 import { dirname, resolve } from 'node:path';
-import { formatWithVariable, shellQuote } from '@secagg/host';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatWithVariable, shellQuote } from '@secagg/host/shell-quote';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';

@@ -1,7 +1,8 @@
 /** The terminal forms of the commands that a node's owner runs. */
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { formatPrintFile, locateGuarantee } from '@secagg/host';
+import { locateGuarantee } from '@secagg/host/accepted-terms';
+import { formatPrintFile } from '@secagg/host/shell-quote';
 import { locateGatewayLines } from '../../joining/gateway-lines';
 import { type Joined } from '../../joining/join';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';

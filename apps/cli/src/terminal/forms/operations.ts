@@ -1,5 +1,5 @@
 /** The terminal forms of the commands for keys, logins, backups and settings. */
-import { type settingRows } from '@secagg/host';
+import { type settingRows } from '@secagg/host/settings/read-settings';
 import { type createNextIdentity, type sealIdentity } from '../../credentials/identity-keys';
 import { type addLogin, type removeLogin } from '../../credentials/logins';
 import { hide, ownText, type TerminalForms } from '../form';

@@ -1,6 +1,6 @@
 /** The terminal forms of the `privacy` and `budget` commands. */
 import { type ConsentReceipt } from '@secagg/client';
-import { roundUpCost } from '@secagg/dp-noise/internal';
+import { roundUpCost } from '@secagg/dp-noise/internal/round-up';
 import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-report';
 import { type planPrivacy } from '../../privacy/plan';
 import { hide, type TerminalForm, type TerminalForms } from '../form';

@@ -1,6 +1,6 @@
 /** The terminal forms of the commands that run and verify rounds. */
-import { listRoundFacts } from '@secagg/conditions';
-import { countPublished } from '@secagg/coordinator-api';
+import { listRoundFacts } from '@secagg/conditions/round-facts';
+import { countPublished } from '@secagg/coordinator-api/published-signal';
 import { clusterName, isLocalFleet } from '../../fleet-directory/fleet-lookup';
 import { getExecutable } from '../../base/own-command';
 import { type Fields } from '../../base/text-layout';

@@ -1,6 +1,6 @@
 /** Shows what the node believes about each model and task, from all rounds and its own requests. */
 import { type PriorsPack, type PublishedSignal } from '@secagg/client';
-import { type TrendMeasure } from '@secagg/coordinator-api';
+import { type TrendMeasure } from '@secagg/coordinator-api/coordinator/replies';
 import { type Prior } from '@secagg/priors';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { type Estimate } from '@secagg/dashboard/parts/format';

@@ -1,5 +1,5 @@
 import { type RoutingDecisions } from '@secagg/client';
-import { formatShortList } from '@secagg/schema/internal';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 
 type Decision = Pick<RoutingDecisions['decisions'][number], 'reason' | 'explanation' | 'switched_from'>;
 

@@ -3,14 +3,13 @@ import {
   CANDIDATE_COLUMNS,
   type CandidateRow,
   describeEligibility,
-  describeSpending,
-  drawPlot,
   explainColumns,
   listCandidateRows,
   listEntryNotes,
-  type Recommendation,
-  type Recommendations,
-} from '@secagg/comparison';
+} from '@secagg/comparison/display';
+import { describeSpending } from '@secagg/comparison/format';
+import { drawPlot } from '@secagg/comparison/plot';
+import { type Recommendation, type Recommendations } from '@secagg/comparison/report-schema';
 import { Panel } from '@secagg/dashboard/parts/panel.tsx';
 import { type Column, Table } from '@secagg/dashboard/parts/table.tsx';
 

@@ -4,7 +4,7 @@ import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCount, formatUsd } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel.tsx';
 import { Table } from '@secagg/dashboard/parts/table.tsx';
-import { formatDuration } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { explainDecision } from './explain-decision';
 
 type ModelHealth = NonNullable<RouterNodeStatus['routing']>['models'][number];

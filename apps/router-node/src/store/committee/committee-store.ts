@@ -1,12 +1,15 @@
 /** Stores a committee member's state in `committee.db` in the data directory. This file is never backed up. */
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { type EpochSecrets, type MemberEvent, memberRole, type MemberState } from '@secagg/protocol/internal';
-import { failpoint, type StoreKey, syncPath } from '@secagg/host';
+import { memberRole } from '@secagg/protocol/internal/core/member/role';
+import { type EpochSecrets, type MemberEvent, type MemberState } from '@secagg/protocol/internal/core/member/state';
+import { syncPath } from '@secagg/host/disk';
+import { failpoint } from '@secagg/host/failpoint';
+import { type StoreKey } from '@secagg/host/identity-file';
 import { Database, type Migration, StoredJournal } from '@secagg/journal/sqlite';
 import { wipe } from '@secagg/crypto';
-import { copySecret } from '@secagg/crypto/internal';
-import { encodeCanonical, viewCanonical } from '@secagg/schema/internal';
+import { copySecret } from '@secagg/crypto/internal/wipe';
+import { encodeCanonical, viewCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type Config } from '../../config';
 import { type StoreSettings } from '../router/router-store';
 

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { type Budget, type LedgerEvent } from '@secagg/dp-noise';
-import { applyLedgerEvent, emptyLedger, ledgerBalance } from '@secagg/dp-noise/internal';
-import { type RouterEvent } from '@secagg/protocol/internal';
+import { applyLedgerEvent, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { type RouterEvent } from '@secagg/protocol/internal/core/router/state';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { BudgetHistory, type LedgerEntry } from './budget-history';

@@ -1,7 +1,9 @@
 /** Records changes to the privacy ledger for display to the operator. No decision depends on this history. */
 import { type Budget, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
-import { getForgottenChargeDate, roundKey, type RouterEvent } from '@secagg/protocol/internal';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { getForgottenChargeDate } from '@secagg/protocol/internal/core/router/forgotten-rounds';
+import { type RouterEvent } from '@secagg/protocol/internal/core/router/state';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type Database } from '@secagg/journal/sqlite';
 import { DAY_MS } from '../retention-limits';
 import { type RoundLimits, selectWeaker, UNRECORDED_LIMITS } from './round-limits';

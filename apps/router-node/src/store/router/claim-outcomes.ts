@@ -3,9 +3,9 @@
  * databases cannot share a transaction. Each outcome is therefore stored in `router.db` first, and is removed only
  * after the observation store has settled the claim.
  */
-import { type BackgroundTasks } from '@secagg/host';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { type Database } from '@secagg/journal/sqlite';
-import { ofRoundKey } from '@secagg/protocol/internal';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { TASKS } from '../../tasks';
 import { type PublishedSums } from '../observations/claims/carried-totals';
 import { type ClaimOutcome } from '../observations/claims/claims';

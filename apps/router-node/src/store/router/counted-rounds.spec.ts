@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { createClusterHash, type RoundNumber } from '@secagg/schema';
-import { type CountedRound, defaultFields, TOTALS } from '@secagg/schema/internal';
+import { type CountedRound, TOTALS } from '@secagg/schema/internal/messages/total';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';

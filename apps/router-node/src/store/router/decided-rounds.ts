@@ -1,14 +1,11 @@
 /** Stores verified round decisions with everything needed to prove them. Policies and rosters are deduplicated. */
 import { createHash } from 'node:crypto';
-import { ofRoundKey } from '@secagg/protocol/internal';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type DecisionProof, type Signed } from '@secagg/schema';
-import {
-  decisionMessage,
-  decisionProofMessage,
-  epochCertificateMessage,
-  signedMessage,
-  voteBodyMessage,
-} from '@secagg/schema/internal';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { decisionMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { type Database } from '@secagg/journal/sqlite';
 import { MAX_DECIDED_ROUNDS } from '../retention-limits';
 

@@ -1,8 +1,8 @@
 /** Stores evidence against other parties, which anyone can verify with the authority's public key. */
 import { type Database } from '@secagg/journal/sqlite';
-import { type Misbehaviour } from '@secagg/protocol/internal';
+import { type Misbehaviour } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
 import { type Signed } from '@secagg/schema';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { MAX_EVIDENCE } from '../retention-limits';
 
 interface EvidenceEntry {

@@ -1,7 +1,7 @@
 /** Tests how a node compensates for lost state after a restore from backup. */
 import { randomBytes } from 'node:crypto';
-import { ledgerBalance } from '@secagg/dp-noise/internal';
-import { LocalFleet } from '@secagg/protocol/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';

@@ -3,13 +3,13 @@
  * Other cohorts' totals are stored under the pseudo-cluster `TOTALS`, with their time as the round number.
  */
 import { type PublishedSignal } from '@secagg/client';
-import { countPublished } from '@secagg/coordinator-api';
+import { countPublished } from '@secagg/coordinator-api/published-signal';
 import { type Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type ResultRound, type SummedRound } from '@secagg/priors';
-import { type RoundParticipants } from '@secagg/regressions';
+import { type RoundParticipants } from '@secagg/regressions/member-changes';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
-import { type CountedRound, TOTALS } from '@secagg/schema/internal';
+import { type CountedRound, TOTALS } from '@secagg/schema/internal/messages/total';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
 
 const MAX_BYTES = 32 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { findRoundLimits } from './round-limits';
 
 interface Row {

@@ -2,7 +2,8 @@
  * Describes the limits at which one request could displace others in a round. The ledger does not charge for them
  * (docs/design/annex.md, "A limit per pair").
  */
-import { getLimitFactor, type SignedLayout } from '@secagg/schema/internal';
+import { getLimitFactor } from '@secagg/schema/internal/layout/limit-factor';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 /** `router.db` stores this as JSON, so its names must not change. */
 export interface RoundLimits {

@@ -1,7 +1,9 @@
 /** Stores the node's rounds and privacy ledger in `router.db` in the data directory. */
 import { join } from 'node:path';
 import { Database, StoredJournal } from '@secagg/journal/sqlite';
-import { type AssumedCharge, type RouterEvent, routerRole, type RouterState } from '@secagg/protocol/internal';
+import { type AssumedCharge } from '@secagg/protocol/internal/core/router/predecessor';
+import { routerRole } from '@secagg/protocol/internal/core/router/role';
+import { type RouterEvent, type RouterState } from '@secagg/protocol/internal/core/router/state';
 import { type Config } from '../../config';
 import { AcceptedTokenTable } from './accepted-tokens';
 import { BudgetHistory } from './budget-history';

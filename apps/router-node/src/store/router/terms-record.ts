@@ -1,6 +1,6 @@
 /** Stores the terms that the node's owner has accepted, and the weaker policies that await consent. */
 import { type Database } from '@secagg/journal/sqlite';
-import { reliedTermsSchema } from '@secagg/protocol/internal';
+import { reliedTermsSchema } from '@secagg/protocol/internal/policy/weaker-terms';
 import * as z from 'zod';
 
 const recordSchema = z.object({

@@ -1,7 +1,7 @@
 /** Stores the verified results of the latest vector rounds, so that a caller that was down can apply each in order. */
 import { type VectorRound } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
-import { vectorFromBytes, vectorToBytes } from '@secagg/schema/internal';
+import { vectorFromBytes, vectorToBytes } from '@secagg/schema/internal/layout/vector';
 
 /** At the maximum length, these sums occupy 51 MB. */
 const RETAINED_ROUNDS = 64;

@@ -4,7 +4,7 @@
  */
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey as getRoundKey } from '@secagg/protocol/internal';
+import { roundKey as getRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { splitSignalKey } from '@secagg/schema';
 import {
   type AccountPeriod,

@@ -3,9 +3,15 @@
  * node lacks earlier rounds, it assumes that they have lengthened every span, so each time is an upper bound.
  */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { advanceSchedule, findAttemptTime, type SpanSchedule } from '@secagg/protocol/internal';
+import {
+  advanceSchedule,
+  findAttemptTime,
+  type SpanSchedule,
+} from '@secagg/protocol/internal/core/round/span-schedule';
 import { type RoundLayout, type RoundNumber } from '@secagg/schema';
-import { type Carried, nameFields, type PairMinimum } from '@secagg/schema/internal';
+import { nameFields } from '@secagg/schema/internal/layout/fields';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
 import { type AccountPeriod } from '../../store/observations/claims/account-table';
 import { getShareVariance } from '../rounds/verified-rounds';
 

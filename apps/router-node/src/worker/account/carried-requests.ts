@@ -1,6 +1,6 @@
 /** Follows the requests that stayed encrypted until a later round has tried them again, for the account. */
-import { ofRoundKey } from '@secagg/protocol/internal';
-import { isClosed } from '@secagg/schema/internal';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
 import { type Settlement, type StoredSettlement } from '../../store/observations/claims/account-table';
 import { type PendingRound, type PublishedSums } from '../../store/observations/claims/carried-totals';
 import { moveOutcome } from '../../store/observations/claims/outcomes';

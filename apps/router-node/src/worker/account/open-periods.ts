@@ -2,7 +2,7 @@
  * Derives the periods that the account has not stored yet from the rows that are still in the store. A missed round
  * therefore shows as soon as the node has verified it, although its rows are deleted only by the node's next round.
  */
-import { ofRoundKey } from '@secagg/protocol/internal';
+import { ofRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { addOutcomes, countOutcomes, moveOutcome, type Outcomes } from '../../store/observations/claims/outcomes';

@@ -1,4 +1,4 @@
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { findRenamedModel, hasMostRequests } from './renamed-model';
 
 type Traffic = Record<string, number>;

@@ -1,5 +1,6 @@
 /** Detects that the traffic of a listed model has moved to names that the fleet does not list. */
-import { clamp, DAY_MS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type AccountPeriod, type Renaming } from '../../store/observations/claims/account-table';
 import { countOutcomes } from '../../store/observations/claims/outcomes';
 

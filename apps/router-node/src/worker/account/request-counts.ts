@@ -15,7 +15,9 @@
  * The same applies to carried scores, whose span can be longer than that of the requests.
  */
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
+import { omitsFailedLatencies } from '@secagg/schema/internal/layout/fields';
+import { CONTINUOUS_MEASURE_NAMES } from '@secagg/schema/internal/signal/measures';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 
 type Layout = Pick<RoundLayout, 'keys' | 'fields'>;
 

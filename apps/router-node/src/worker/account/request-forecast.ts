@@ -4,7 +4,10 @@
  * limit per requester, the limit per pair and the node's own limit. It never writes, and never reads a row's values.
  */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { carriesTotals, isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
+import { carriesTotals } from '@secagg/schema/internal/layout/fields';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { selectRows } from '@secagg/schema/internal/layout/select-rows';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type Account } from './account';
 import { type WaitingNames } from '../diagnostics/waiting-names';

@@ -1,5 +1,6 @@
 /** Counts the stored requests by their time of arrival and their name. It never reads an observation's values. */
-import { isWatchKey, splitKey } from '@secagg/schema/internal';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { LastResult } from '../last-result';

@@ -1,5 +1,5 @@
 /** Finds the models that the gateway has often used in the last week, and that the fleet does not list. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type AccountPeriod } from '../../store/observations/claims/account-table';
 import { countOutcomes } from '../../store/observations/claims/outcomes';
 import { type Names } from './renamed-model';

@@ -1,7 +1,8 @@
 /** Detects the names that stand for several models, such as the name `auto` of a routing gateway. */
 import { parseModelId } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { DAY_MS, modelSchema } from '@secagg/schema/internal';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { LRUCache } from 'lru-cache';
 
 const MAX_NAMES = 1000;

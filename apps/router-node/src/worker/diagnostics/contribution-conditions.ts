@@ -1,6 +1,7 @@
 /** The conditions that a node finds by comparing its contribution with a published sum. */
-import { defineCondition, type Remedy } from '@secagg/conditions';
-import { describePastMinimum, type PairMinimum } from '@secagg/schema/internal';
+import { defineCondition, type Remedy } from '@secagg/conditions/condition';
+import { describePastMinimum } from '@secagg/schema/internal/layout/displayed-values';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
 import { formatList } from '../../conditions/format-list';
 
 interface Differences {

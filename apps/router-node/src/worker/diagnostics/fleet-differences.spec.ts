@@ -1,5 +1,5 @@
 import { type RewardObservation } from '@secagg/schema';
-import { accumulate } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { createLayout, createRows, PAIRS, sumRound } from '../../../test/support/summed-rounds';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';

@@ -5,21 +5,20 @@
  * If one router supplies nearly all the other requests of a pair with wrong but plausible values, a sum cannot show
  * which side is right, and the healthy node may be warned.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type FieldSpec } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { findMeasureBound, getDenominator } from '@secagg/schema/internal/layout/fields';
 import {
-  clamp,
   decodeHistogram,
   estimateQuantile,
   findHistogram,
-  findMeasureBound,
-  getDenominator,
-  isClosed,
   KNOTS,
   readKnotCounts,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/histogram';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
 import { type ContributedPair, type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { differsFromFleet } from './contribution-conditions';
 

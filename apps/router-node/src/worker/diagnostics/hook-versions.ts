@@ -1,8 +1,8 @@
 /** Detects a LiteLLM hook that lacks a fix for counting or privacy. The version affects only the status. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { asObject } from '@secagg/gateway-formats/fields';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { hookOutdated } from '../../conditions/report-conditions';
 
 /** The latest release with such a fix. It must equal `HOOK_VERSION` in deploy/litellm/secagg_hook/reporter.py. */

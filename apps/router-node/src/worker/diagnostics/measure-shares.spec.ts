@@ -1,6 +1,7 @@
 import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
-import { roundKey } from '@secagg/protocol/internal';
-import { createSignedLayout, locateGatedMeasures } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { checkMeasureShares } from './measure-shares';

@@ -5,26 +5,17 @@
  * share is therefore checked for each pair and for each model, both in the latest round that included this node and in
  * the total of that round and the earlier ones.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type FieldSpec, splitSignalKey } from '@secagg/schema';
-import {
-  DEFAULT_WITHHOLD_BELOW,
-  findHistogram,
-  getDenominator,
-  isClosed,
-  isWatchKey,
-  type MeasureName,
-  MEASURES,
-  type MeasureSpec,
-  type PoolableRound,
-  readKnotCounts,
-  selectKnots,
-  selectPoolable,
-  listClosedOffsets,
-  omitMeasurePresence,
-} from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { getDenominator } from '@secagg/schema/internal/layout/fields';
+import { findHistogram, readKnotCounts, selectKnots } from '@secagg/schema/internal/layout/histogram';
+import { type PoolableRound, selectPoolable } from '@secagg/schema/internal/layout/pool-rounds';
+import { isClosed, listClosedOffsets, omitMeasurePresence } from '@secagg/schema/internal/layout/presence';
+import { type MeasureName, MEASURES, type MeasureSpec } from '@secagg/schema/internal/signal/measures';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import {
   type ContributedPair,
   type ContributedPairs,

@@ -7,7 +7,9 @@ import { type Aliases, createAliases, NO_ALIASES } from '@secagg/gateway-formats
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { splitSignalKey } from '@secagg/schema';
-import { compareKeys, GENERAL_TASK, isWatchKey, joinKey, signalKeySchema } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { compareKeys, joinKey, signalKeySchema } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { renameServedKey } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';
 import { HostNames } from './host-names';

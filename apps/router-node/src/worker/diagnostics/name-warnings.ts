@@ -1,12 +1,13 @@
 /** Warns if a name or an alias stands for another model than it appears to. The warnings never affect a round. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type Aliases, type AliasRules } from '@secagg/gateway-formats/aliases';
 import { isAmbiguousModel } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey, modelSchema } from '@secagg/schema/internal';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import {
   aliasCapturesModel,

@@ -7,9 +7,11 @@ import {
   sumRows,
 } from '@secagg/fixtures/noisy-round';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { createSignedLayout, findPresence, type SignalReport } from '@secagg/schema/internal';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { type SignalReport } from '@secagg/schema/internal/layout/signal-report';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { type ContributedPair, listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { checkMeasureShares } from './measure-shares';

@@ -2,11 +2,14 @@
  * Reviews the published rounds that included this node. Only the status may use the findings, because they depend on
  * the node's values without noise.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { splitSignalKey } from '@secagg/schema';
-import { carriesTotals, findScoreTarget, isClosed, isWatchKey, type KeyedLayout } from '@secagg/schema/internal';
+import { carriesTotals } from '@secagg/schema/internal/layout/fields';
+import { isClosed, type KeyedLayout } from '@secagg/schema/internal/layout/presence';
+import { findScoreTarget } from '@secagg/schema/internal/layout/select-scores';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ContributedPair, type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type SignalRecords } from '../../store/observations/signals/signal-records';

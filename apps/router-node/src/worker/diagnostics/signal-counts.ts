@@ -1,5 +1,5 @@
 /** Counts the listed and unlisted requests in the waiting signals, and updates the counts as signals arrive. */
-import { type SignalTotals } from '@secagg/schema/internal';
+import { type SignalTotals } from '@secagg/schema/internal/signal/totals';
 
 export type KeyCount = [key: string, requests: number];
 

@@ -1,17 +1,13 @@
 /** Checks the note and its numbers with the encoding and the noise of a recommended fleet of six. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { applyMinimums } from '@secagg/protocol/internal';
-import {
-  addRounds,
-  createSignedLayout,
-  decodeTotals,
-  isMeasureClosed,
-  type PoolableRound,
-  presentResult,
-  type SignalReport,
-} from '@secagg/schema/internal';
+import { applyMinimums } from '@secagg/protocol/internal/core/round/openings';
+import { addRounds, decodeTotals, type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { isMeasureClosed } from '@secagg/schema/internal/layout/presence';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { type SignalReport } from '@secagg/schema/internal/layout/signal-report';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ScoreLimits } from './contribution-conditions';

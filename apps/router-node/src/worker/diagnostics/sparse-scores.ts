@@ -1,18 +1,14 @@
 /** Explains why a round withheld the quality of a busy pair, although the gateway scores some of its requests. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { countNeededScores, roundKey } from '@secagg/protocol/internal';
-import {
-  addRounds,
-  decodeTotals,
-  findScoreLimit,
-  hasSums,
-  isValueClosed,
-  locateGatedMeasures,
-  type PairMinimum,
-  type PoolableRound,
-  presentResult,
-} from '@secagg/schema/internal';
+import { countNeededScores } from '@secagg/protocol/internal/core/round/pair-minimum';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
+import { addRounds, decodeTotals, hasSums, type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
+import { isValueClosed } from '@secagg/schema/internal/layout/spans';
 import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type SignalRecords } from '../../store/observations/signals/signal-records';
 import { getShareVariance } from '../rounds/verified-rounds';

@@ -5,7 +5,7 @@ import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS } from '@secagg/gateway-formats/sources';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { SplitOutcomes } from './split-outcomes';
 

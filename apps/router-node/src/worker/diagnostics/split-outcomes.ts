@@ -2,12 +2,12 @@
  * Detects failures that count under another name than the same model's successes. The node cannot move them, because
  * one request must never change how another is counted. The names are the sender's text, so only the status shows them.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { toTracerName } from '@secagg/gateway-formats/unknown-names';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { failuresUnattributed } from '../../conditions/report-conditions';
 
 const MIN_FAILURES = 20;

@@ -1,4 +1,4 @@
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { TracerProblems } from './tracer-problems';
 
 const observation = { model: 'm', task: 'general', success: true, latency_s: 1 };

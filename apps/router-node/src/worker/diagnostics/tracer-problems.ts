@@ -2,11 +2,11 @@
  * Detects the tracers whose spans may distort the node's values. The findings depend on traffic and contain the sender's
  * text, so only the status shows them.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { nameEvidence, nameSkippedChild, type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { type ReportedRow, type SkipReason } from '@secagg/gateway-formats/rows';
 import { limitName, toTracerName } from '@secagg/gateway-formats/unknown-names';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import {
   failuresWithoutModel,
   spansAllSkipped,

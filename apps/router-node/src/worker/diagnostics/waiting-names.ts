@@ -12,8 +12,12 @@
  */
 import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
-import { decodeText, parseJson, type Step } from '@secagg/host';
-import { compareKeys, isWatchKey, joinKey, listSignedKeys, withoutNulls } from '@secagg/schema/internal';
+import { decodeText, parseJson } from '@secagg/host/json-text';
+import { type Step } from '@secagg/host/threads/jobs';
+import { withoutNulls } from '@secagg/schema/internal/input';
+import { listSignedKeys } from '@secagg/schema/internal/layout/signed-pairs';
+import { compareKeys, joinKey } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { readServedColumns, type ServedCount } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';

@@ -12,7 +12,7 @@ import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { countValues } from '@secagg/gateway-formats/value-counts';
 import { type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { type Accepted } from '../../store/observations/links/accepted-batches';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type StoredRow } from '../../store/observations/rows/observations';

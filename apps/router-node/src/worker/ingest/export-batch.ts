@@ -1,5 +1,5 @@
 /** Stores the body of `POST /v1/exported-calls`. A batch commits together with the record of its calls, so it can be repeated. */
-import { type ExportAnswer } from '@secagg/client/internal';
+import { type ExportAnswer } from '@secagg/client/internal/router-node/replies';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { parseExportedCalls } from '@secagg/gateway-formats/exported-calls';
 import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';

@@ -5,7 +5,7 @@
  * A write that throws may have changed something, so the transaction is rolled back. A `SecaggError`, such as that of a
  * damaged row, concerns only that write, so the others run again. Any other error fails the whole group.
  */
-import { type Jobs } from '@secagg/host';
+import { type Jobs } from '@secagg/host/threads/jobs';
 import { SecaggError } from '@secagg/schema';
 
 /**

@@ -4,7 +4,7 @@ import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
 import { DEFAULT_REMEMBERED_REQUESTS } from '@secagg/gateway-formats/request-ids';
 import { formatSettings } from '@secagg/gateway-formats/settings';
-import { Jobs } from '@secagg/host';
+import { Jobs } from '@secagg/host/threads/jobs';
 import * as z from 'zod';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { createIngestStore } from './ingest-store';

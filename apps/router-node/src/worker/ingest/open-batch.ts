@@ -23,7 +23,7 @@ import {
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
-import { serializeError } from '@secagg/host';
+import { serializeError } from '@secagg/host/threads/errors';
 import { type RawReport, type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
 import { type ByFeature, WorkerFeatures } from '../../store/observations/worker-features';

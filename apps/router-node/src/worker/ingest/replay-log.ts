@@ -12,7 +12,7 @@ import {
 } from '@secagg/gateway-formats/log-replay';
 import { idsOfPlain, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { splitKey } from '@secagg/schema/internal';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { listNames } from '../../store/observations/links/call-attempts';
 import { openDefaultBatches, openTablesInMemory } from './memory-store';
 import { type IngestStore, type OpenBatches } from './open-batch';

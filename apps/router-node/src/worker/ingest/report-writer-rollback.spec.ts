@@ -1,6 +1,6 @@
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
-import { Jobs } from '@secagg/host';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { Jobs } from '@secagg/host/threads/jobs';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { openObservationTables } from '../../store/observations/observation-tables';
 import { ReportWriter } from './report-writer';

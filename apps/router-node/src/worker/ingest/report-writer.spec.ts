@@ -1,6 +1,6 @@
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { Jobs } from '@secagg/host';
+import { Jobs } from '@secagg/host/threads/jobs';
 import { type RewardObservation, SecaggError } from '@secagg/schema';
 import { claim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';

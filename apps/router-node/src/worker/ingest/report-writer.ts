@@ -1,7 +1,7 @@
 /** Writes reports to the disk in group commits, and keeps the state in memory consistent with each commit's outcome. */
 import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { type CallAttempt, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
-import { type Jobs } from '@secagg/host';
+import { type Jobs } from '@secagg/host/threads/jobs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { GroupCommit } from './group-commit';
 import { RowAdder, type RowAdderTables } from './row-adder';

@@ -15,7 +15,7 @@ import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { sumsIn } from '../../../test/support/own-sums';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
-import { Jobs } from '@secagg/host';
+import { Jobs } from '@secagg/host/threads/jobs';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { ReportWriter } from './report-writer';
 import { type IngestStart, type ObservationStoreOptions } from '../messages';

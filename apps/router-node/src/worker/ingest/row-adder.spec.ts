@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { idsOfPlain, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type RewardObservation } from '@secagg/schema';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { claim, readWaiting, settleClaim } from '../../../test/support/stored-observations';

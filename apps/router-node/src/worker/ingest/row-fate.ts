@@ -4,7 +4,7 @@
  */
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Outcome } from '../../store/observations/claims/outcomes';
 import { type KnownNames } from '../../store/observations/links/known-names';
 import { type ObservationTables } from '../../store/observations/observation-tables';

@@ -1,5 +1,5 @@
 /** Keeps the rows that wait for a round within their limits. */
-import { type JobOptions, type Jobs, type Urgency } from '@secagg/host';
+import { type JobOptions, type Jobs, type Urgency } from '@secagg/host/threads/jobs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type StoredBatch } from '../../store/observations/sample/sampler';
 

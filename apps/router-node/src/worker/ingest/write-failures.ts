@@ -1,7 +1,7 @@
 /** Tracks the recent failures to store reports. The state is only in memory, because a full disk could not store it. */
-import { describeSystemError } from '@secagg/host';
+import { describeSystemError } from '@secagg/host/faults';
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type FailedWrites } from '../../conditions/machine-conditions';
 
 /** One successful write does not clear the failures, because a nearly full disk still accepts some small writes. */

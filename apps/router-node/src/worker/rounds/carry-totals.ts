@@ -1,7 +1,8 @@
 /** Applies the rules for carried totals to a round's data (docs/design/protocol.md, "Carried totals"). */
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RoundConfig } from '@secagg/schema';
-import { carriesTotals, carryTotals, splitTotals } from '@secagg/schema/internal';
+import { carryTotals, splitTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { carriesTotals } from '@secagg/schema/internal/layout/fields';
 import { type CarriedTotals } from '../../store/observations/claims/carried-totals';
 import { type ObservationStoreOptions } from '../messages';
 import { type ChosenData } from './choose-data';

@@ -1,5 +1,6 @@
 import { type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import * as fc from 'fast-check';
 import { truncateSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,25 +2,19 @@
  * Selects the data that a node contributes to a round (docs/design/protocol.md,
  * "Layout: from observations to integers").
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { systemRandom } from '@secagg/host';
-import { type AnnouncedRound } from '@secagg/protocol/internal';
+import { systemRandom } from '@secagg/host/identity-file';
+import { type AnnouncedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  addExtraScores,
-  addTotals,
-  encodeAndReport,
-  encodeVector,
-  getVectorShape,
-  isWatchKey,
-  limitPresence,
-  type PeriodTotals,
-  selectPairs,
-  sumPairs,
-  sumRequestTotals,
-  type VectorLayout,
-} from '@secagg/schema/internal';
+import { type PeriodTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { sumRequestTotals } from '@secagg/schema/internal/layout/encode-totals';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { addExtraScores } from '@secagg/schema/internal/layout/select-scores';
+import { encodeAndReport, selectPairs } from '@secagg/schema/internal/layout/signal-report';
+import { encodeVector, getVectorShape, type VectorLayout } from '@secagg/schema/internal/layout/vector';
+import { addTotals, sumPairs } from '@secagg/schema/internal/signal/totals';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/claims/periods';
 import { type QuotaSampler } from '../../store/observations/sample/quota-sampler';

@@ -2,17 +2,15 @@
  * Selects a round's data, claims it and builds the contribution. That is one transaction, except for observations with
  * quotas. There are too many of those, so the round claims them first, and then reads them in steps.
  */
-import { systemRandom } from '@secagg/host';
+import { systemRandom } from '@secagg/host/identity-file';
 import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
-import {
-  type AnnouncedRound,
-  deriveEpoch,
-  ensure,
-  prepareContribution,
-  readAnnouncement,
-} from '@secagg/protocol/internal';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
+import { deriveEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { type AnnouncedRound, readAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { prepareContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { type RoundConfig } from '@secagg/schema';
-import { coversExchange, findScoreTarget } from '@secagg/schema/internal';
+import { coversExchange } from '@secagg/schema/internal/layout/exchange';
+import { findScoreTarget } from '@secagg/schema/internal/layout/select-scores';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { applyCarrying } from './carry-totals';

@@ -2,18 +2,14 @@
  * Selects and adds up the rows of a round with quotas (docs/design/privacy-analysis.md, "Quotas"). The round has already
  * claimed them, so nothing changes them between the steps. It reads one pair at a time, which bounds the memory.
  */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
-import {
-  addExtraScores,
-  findScoreLimit,
-  getPairLimit,
-  isWatchKey,
-  limitPresence,
-  removeExcessScores,
-  type ScoredRow,
-  selectLowest,
-} from '@secagg/schema/internal';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { selectLowest } from '@secagg/schema/internal/layout/select-rows';
+import { addExtraScores, removeExcessScores, type ScoredRow } from '@secagg/schema/internal/layout/select-scores';
+import { getPairLimit } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { nodeLimitReached, quotaDepleted, scoresLimited } from '../../conditions/limit-conditions';
 import { MIN_TRIAL_DRAW } from '../../store/observations/sample/draws';
 import { CHUNK, type ObservationTable } from '../../store/observations/rows/observations';

@@ -1,5 +1,5 @@
 /** Finds the rows within `requestsPerRequester`, while a round reads one pair at a time. */
-import { type DrawnRow, selectLowest } from '@secagg/schema/internal';
+import { type DrawnRow, selectLowest } from '@secagg/schema/internal/layout/select-rows';
 
 type RankedRow = Pick<DrawnRow, 'id' | 'draw'>;
 

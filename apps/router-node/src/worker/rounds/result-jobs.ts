@@ -1,6 +1,6 @@
 /** The store's service for the results of verified rounds, and for the priors and features that use them. */
 import { type PriorOptions, type PublishedPriors } from '@secagg/priors';
-import { computePublishedPriorsInSteps } from '@secagg/priors/internal';
+import { computePublishedPriorsInSteps } from '@secagg/priors/internal/trial/published-priors';
 import { type StoreParts } from '../store-parts';
 import { type RoundsChange } from './verified-rounds';
 

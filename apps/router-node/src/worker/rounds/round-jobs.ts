@@ -1,5 +1,6 @@
 /** The store's service for rounds. It applies the policy's terms, builds contributions and settles their claims. */
-import { buildSignedFields, type SignedPairs } from '@secagg/schema/internal';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { type PublishedSums, type RetainedRound } from '../../store/observations/claims/carried-totals';
 import { evictClaimSurplus } from '../../store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../store/observations/claims/claims';

@@ -1,7 +1,7 @@
 /** Compares the selection with that of release 0.7.0, which matched a row's names again in every pass. */
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { splitSignalKey } from '@secagg/schema';
-import { type DrawnRow, selectRows } from '@secagg/schema/internal';
+import { type DrawnRow, selectRows } from '@secagg/schema/internal/layout/select-rows';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type PairLimits, PairStore } from '../../../test/support/pair-store';
 import { useTestFolder } from '../../../test/support/test-directory';

@@ -1,8 +1,10 @@
 /** Selects a round's rows from the store if the policy signs a limit per pair, but no quota. */
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows, trimLargest } from '@secagg/schema/internal';
+import { type DrawnRow, selectRows, trimLargest } from '@secagg/schema/internal/layout/select-rows';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PairName } from '../../store/observations/rows/observations';
 import { MIN_TRIAL_DRAW } from '../../store/observations/sample/draws';

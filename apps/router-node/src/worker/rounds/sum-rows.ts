@@ -1,7 +1,8 @@
 /** Adds up the rows that a round has selected (docs/design/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { type RoundConfig } from '@secagg/schema';
-import { encodeObservation, isWatchKey } from '@secagg/schema/internal';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type HeldObservation } from '../../store/observations/rows/row-body';
 
 /** The caller must apply `limitPresence` to the vector once it has added all rows. */

@@ -1,5 +1,6 @@
 /** Reads the scores of the requests that a pair's or the node's limit excluded from a round. */
-import { type DrawnRow, type ScoredRow } from '@secagg/schema/internal';
+import { type DrawnRow } from '@secagg/schema/internal/layout/select-rows';
+import { type ScoredRow } from '@secagg/schema/internal/layout/select-scores';
 import { type ObservationTable } from '../../store/observations/rows/observations';
 
 /**

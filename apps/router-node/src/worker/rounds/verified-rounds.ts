@@ -1,7 +1,8 @@
 /** Holds the verified rounds on the store's thread, for the trial and the features. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol/internal';
-import { type PoolableRound, TOTALS } from '@secagg/schema/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
 
 export interface RoundsChange {
   readonly added: readonly KnownRound[];

@@ -3,7 +3,7 @@ import { createAliases, NO_ALIASES, parseAliases } from '@secagg/gateway-formats
 import { Database } from '@secagg/journal/sqlite';
 import { statisticsOf } from '@secagg/priors';
 import { type RoundConfig, SignalAccumulator } from '@secagg/schema';
-import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
+import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';

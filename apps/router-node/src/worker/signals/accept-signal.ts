@@ -6,22 +6,19 @@
  */
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
-import { decodeText, parseJson } from '@secagg/host';
+import { decodeText, parseJson } from '@secagg/host/json-text';
 import { type RequestSignal } from '@secagg/schema';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
 import {
-  addDeclaredMeasures,
   checkCluster,
   checkEntries,
   clampMeans,
-  type DeclaredMeasures,
-  MAX_LAYOUT_KEYS,
-  parseLocalSignal,
   type SignalDeclarations,
-  type SignalTotals,
-  type SignalWarning,
-  sumPairs,
-  sumRequestSignal,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/signal/declarations';
+import { addDeclaredMeasures, type DeclaredMeasures } from '@secagg/schema/internal/signal/declared-measures';
+import { parseLocalSignal } from '@secagg/schema/internal/signal/local-signal';
+import { type SignalTotals, sumPairs, sumRequestSignal } from '@secagg/schema/internal/signal/totals';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { admitPairs } from './admit-pairs';

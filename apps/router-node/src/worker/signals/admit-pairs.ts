@@ -4,7 +4,9 @@
  */
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
 import { SecaggError } from '@secagg/schema';
-import { addTotals, isWatchKey, MAX_LAYOUT_KEYS, type SignalTotals } from '@secagg/schema/internal';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'buckets'>;

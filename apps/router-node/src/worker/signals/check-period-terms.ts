@@ -1,6 +1,7 @@
 /** Rejects the signals that would single out this router in a cluster with periods. */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
-import { checkLatencyBound, type SignalTotals } from '@secagg/schema/internal';
+import { checkLatencyBound } from '@secagg/schema/internal/layout/check-latency-bound';
+import { type SignalTotals } from '@secagg/schema/internal/signal/totals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { PERIOD_STEPS } from '../../store/observations/claims/periods';
 

@@ -1,14 +1,13 @@
 import { join } from 'node:path';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
-import { sumPairs } from '@secagg/schema/internal';
+import { sumPairs } from '@secagg/schema/internal/signal/totals';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { DAY_MS, MAX_REMEMBERED_SIGNALS } from '../../store/retention-limits';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../store/observations/observation-migrations';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { acceptSignal } from './accept-signal';
-import { createStoreKey } from '@secagg/host';
-import { systemRandom } from '@secagg/host';
+import { createStoreKey, systemRandom } from '@secagg/host/identity-file';
 
 const CLUSTER = 'ab'.repeat(16);
 const RULES = { aliases: createAliases(NO_ALIASES), signalPeriodsDisjoint: true };

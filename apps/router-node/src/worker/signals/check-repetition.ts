@@ -6,7 +6,7 @@
  * otherwise lose signals silently.
  */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
-import { checkPeriod, MAX_SIGNAL_SKEW_MS, type SignalDeclarations } from '@secagg/schema/internal';
+import { checkPeriod, MAX_SIGNAL_SKEW_MS, type SignalDeclarations } from '@secagg/schema/internal/signal/declarations';
 import { type SignalDigests } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 

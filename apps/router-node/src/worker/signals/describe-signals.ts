@@ -1,17 +1,11 @@
 /** Derives the state of the precomputed signals from the store, on the observation store's thread. */
-import { type Condition } from '@secagg/conditions';
-import { type SignalStatus } from '@secagg/coordinator-api';
-import {
-  addTotals,
-  buildSignedFields,
-  createSignedLayout,
-  reportTally,
-  ROUTED_REQUESTS_NOTE,
-  type SignalLayout,
-  SignalTally,
-  type SignalTotals,
-  type SignalWarning,
-} from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type SignalStatus } from '@secagg/coordinator-api/signal-status';
+import { reportTally, type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
+import { type SignalLayout, SignalTally } from '@secagg/schema/internal/layout/signal-tally';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { ROUTED_REQUESTS_NOTE } from '@secagg/schema/internal/signal/declarations';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signals/signal-records';
 import {

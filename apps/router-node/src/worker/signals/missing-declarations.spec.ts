@@ -1,5 +1,5 @@
 import { type SecaggError } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { SharingStore } from '../../../test/support/sharing-store';
 import { useTestFolder } from '../../../test/support/test-directory';
 

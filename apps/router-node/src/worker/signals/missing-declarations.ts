@@ -3,15 +3,11 @@
  * The checks stop at the first error, and each correction needs a restart of the node.
  */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
-import {
-  addDeclaredMeasures,
-  CONTINUOUS_MEASURES,
-  type DeclaredMeasures,
-  hasExactRate,
-  type SignalDeclarations,
-  type SignedLayout,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { hasExactRate, type SignalDeclarations } from '@secagg/schema/internal/signal/declarations';
+import { addDeclaredMeasures, type DeclaredMeasures } from '@secagg/schema/internal/signal/declared-measures';
+import { CONTINUOUS_MEASURES } from '@secagg/schema/internal/signal/measures';
 
 interface Declarations extends SignalDeclarations, DeclaredMeasures {
   readonly severalSenders?: boolean | undefined;

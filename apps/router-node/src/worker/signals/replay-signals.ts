@@ -1,12 +1,13 @@
 /** Submits a sample of signals to a store in memory, which each round empties. */
 import { hash } from 'node:crypto';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type SignalOutcome, type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { SecaggError } from '@secagg/schema';
-import { addTotals, selectPairs, type SignalTotals, type SignalWarning } from '@secagg/schema/internal';
+import { selectPairs, type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
 import { toWarning } from '../../conditions/reader';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { acceptSignal } from './accept-signal';

@@ -1,6 +1,6 @@
 /** Checks the weights and the advice that the node reports for rounded rates and means. */
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { openRoutingTables } from '../../../test/support/routing-tables';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { acceptSignal } from './accept-signal';

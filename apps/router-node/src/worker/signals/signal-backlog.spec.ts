@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { unsealed } from '@secagg/node-feature/sealed-rows';
-import { LocalFleet } from '@secagg/protocol/internal';
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+import { LocalFleet } from '@secagg/protocol/internal/local/local-fleet';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { configSchema } from '../../config';
 import { observationSettings } from '../messages';

@@ -1,6 +1,8 @@
 /** The store's service for precomputed signals. */
 import { SecaggError } from '@secagg/schema';
-import { type SignalLayout, type SignalReport, type SignedLayout } from '@secagg/schema/internal';
+import { type SignalReport } from '@secagg/schema/internal/layout/signal-report';
+import { type SignalLayout } from '@secagg/schema/internal/layout/signal-tally';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { type StoreParts } from '../store-parts';
 import { acceptSignal, parseSubmission } from './accept-signal';

@@ -1,14 +1,10 @@
 /** Checks that the waiting pairs affect neither the cost of a signal nor how its listed pairs count. */
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
-import {
-  addTotals,
-  buildSignedFields,
-  createSignedLayout,
-  HOUR_MS,
-  MAX_LAYOUT_KEYS,
-  sumPairs,
-} from '@secagg/schema/internal';
+import { MAX_LAYOUT_KEYS } from '@secagg/schema/internal/layout/layout';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { addTotals, sumPairs } from '@secagg/schema/internal/signal/totals';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { WaitingNames } from '../diagnostics/waiting-names';
 import { acceptSignal } from './accept-signal';

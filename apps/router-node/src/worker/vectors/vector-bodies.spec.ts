@@ -1,4 +1,4 @@
-import { MAX_VECTOR_LENGTH, vectorToBytes } from '@secagg/schema/internal';
+import { MAX_VECTOR_LENGTH, vectorToBytes } from '@secagg/schema/internal/layout/vector';
 import { formatVectorJson, parseVectorBody } from './vector-bodies';
 
 const longest = Float64Array.from({ length: MAX_VECTOR_LENGTH }, (_, i) => Math.sin(i) / 300);

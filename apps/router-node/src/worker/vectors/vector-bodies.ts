@@ -2,9 +2,14 @@
  * Parses and formats the HTTP bodies that contain vectors. A long JSON vector takes tens of milliseconds, so this runs
  * in the worker thread. On the main thread, it would delay rankings and the node's messages to the coordinator.
  */
-import { decodeText, parseJson } from '@secagg/host';
+import { decodeText, parseJson } from '@secagg/host/json-text';
 import { SecaggError } from '@secagg/schema';
-import { MAX_VECTOR_LENGTH, parseVector, type VectorFormat, vectorFromBytes } from '@secagg/schema/internal';
+import {
+  MAX_VECTOR_LENGTH,
+  parseVector,
+  type VectorFormat,
+  vectorFromBytes,
+} from '@secagg/schema/internal/layout/vector';
 
 export interface VectorBody {
   readonly body: Uint8Array;

@@ -12,24 +12,21 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { signMessage } from '@secagg/crypto';
 import { type LogLine } from '@secagg/fixtures/logged-process';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
+import { deriveEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { clusterPolicy } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { recommendQuorum } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { type CheckedHeader, headerHash, headersRoot } from '@secagg/protocol/internal/core/round/decision';
+import { getPeriodMinimum } from '@secagg/protocol/internal/core/round/periods';
 import {
-  type CheckedHeader,
-  clusterPolicy,
-  deriveEpoch,
   deriveRound,
-  getPeriodMinimum,
-  headerHash,
-  headersRoot,
-  type Identity,
-  LocalMember,
-  recommendQuorum,
   roundBinding,
   roundKey,
-  type RoundPlan,
-  signDocument,
-  takeFreshness,
   type VerifiedRound,
-} from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal/core/round/verified-round';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
+import { LocalMember } from '@secagg/protocol/internal/local/local-member';
 import {
   type Bytes,
   type Contribution,
@@ -42,33 +39,33 @@ import {
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import {
+  epochCertificateMessage,
+  epochMessage,
+  epochSignatureMessage,
+  seatMessage,
+} from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   abortRequestMessage,
-  accumulate,
   answerBodyMessage,
   answerMessage,
   closingMessage,
   contributionMessage,
   decisionMessage,
-  epochCertificateMessage,
-  epochMessage,
-  epochSignatureMessage,
   headerMessage,
   type MemberView,
   memberViewsMessage,
-  openRoundMessage,
   proposalMessage,
   receiptMessage,
   reportMessage,
   roundConfigMessage,
-  seatMessage,
-  signedMessage,
   transferMessage,
   voteBodyMessage,
   voteMessage,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { openRoundMessage, type WorkItem, workMessage } from '@secagg/schema/internal/messages/work';
 import { random } from '@secagg/test-support/random';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';

@@ -1,8 +1,10 @@
 /** Builds contributions as a malicious router would, signed with any key that it has. */
-import { domainHash } from '@secagg/crypto/internal';
-import { buildContribution, type Identity, signDocument, type VerifiedRound } from '@secagg/protocol/internal';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type Contribution, type ContributionHeader } from '@secagg/schema';
-import { contributionMessage, headerMessage } from '@secagg/schema/internal';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 
 /** Builds a contribution from `identity` that adds nothing to the sum. */

@@ -1,6 +1,7 @@
 /** Decrypts sums in the round's suite, as any party with the keystreams could. */
-import { type Seeds, WordSum } from '@secagg/crypto/internal';
-import { type AnnouncedRound } from '@secagg/protocol/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { type Seeds } from '@secagg/crypto/internal/replication/seeds';
+import { type AnnouncedRound } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes, type PartyId } from '@secagg/schema';
 
 /** Returns the sum of the given packed keystreams, which is zero by default. */

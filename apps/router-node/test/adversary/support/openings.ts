@@ -1,12 +1,10 @@
 /** Drives the openings of a round with a single signed pair, as a malicious coordinator. */
-import { domainHash, holds, pack, unpack } from '@secagg/crypto/internal';
-import {
-  buildContribution,
-  type Identity,
-  roundBinding,
-  signDocument,
-  type VerifiedRound,
-} from '@secagg/protocol/internal';
+import { pack, unpack } from '@secagg/crypto/internal/pad/words';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { roundBinding, type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity, signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import {
   type AnswerBody,
   type Bytes,
@@ -15,16 +13,15 @@ import {
   type Transcript,
   transcriptMessage,
 } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { findPresence, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
 import {
-  accumulate,
   answerBodyMessage,
   answerMessage,
   contributionMessage,
   decisionMessage,
-  findPresence,
   headerMessage,
-  locateGatedMeasures,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
 import { random } from '@secagg/test-support/random';
 import {
   about,

@@ -1,5 +1,6 @@
 /** Steps that several attacks on committee members share. */
-import { type Identity, type VerifiedRound } from '@secagg/protocol/internal';
+import { type VerifiedRound } from '@secagg/protocol/internal/core/round/verified-round';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type Contribution } from '@secagg/schema';
 import { type AttackHarness, HONEST, type MemberReply } from './attack-harness';
 import { emptyContribution } from './forge';

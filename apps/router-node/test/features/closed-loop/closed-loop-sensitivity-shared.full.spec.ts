@@ -11,7 +11,7 @@ import { type ComparisonHost, ComparisonService } from '@secagg/node-comparison/
 import { comparisonSettings, type EnabledSettings, type SharingSettings } from '@secagg/node-comparison/settings';
 import { SharingService } from '@secagg/node-comparison/sharing/sharing-service';
 import { random, uniform } from '@secagg/test-support/random';
-import { buildWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import {
   createCompletion,
   createPayload,

@@ -10,7 +10,7 @@ import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
-import { accumulate } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
 import * as undici from 'undici';
 import { TrialService } from '../../../src/rounds/trial-service';
 import { CoordinatorDouble } from '../../support/coordinator-double';

@@ -1,6 +1,6 @@
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
-import { Jobs } from '@secagg/host';
+import { Jobs } from '@secagg/host/threads/jobs';
 import { type RewardObservation } from '@secagg/schema';
 import { ReportWriter } from '../../../src/worker/ingest/report-writer';
 import { RowAdder } from '../../../src/worker/ingest/row-adder';

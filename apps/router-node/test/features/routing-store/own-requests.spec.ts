@@ -1,5 +1,5 @@
 import { statisticsOf } from '@secagg/priors';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { openRoutingTables, type RoutingTables } from '../../support/routing-tables';
 import { useTestFolder } from '../../support/test-directory';
 

@@ -10,10 +10,15 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { TOTALS } from '@secagg/priors/internal';
-import { summariseRound, trackRegressions } from '@secagg/regressions';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { summariseRound } from '@secagg/regressions/summary';
+import { trackRegressions } from '@secagg/regressions/track';
 import { type RewardObservation } from '@secagg/schema';
-import { accumulate, addBounds, getChangedRequestFactor, requestNorm, selectCompatible } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { selectCompatible } from '@secagg/schema/internal/layout/pool-rounds';
+import { getChangedRequestFactor } from '@secagg/schema/internal/layout/request-distance';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
 import { readRequestCounts } from '../../../src/worker/account/request-counts';
 import { createLayout, createRows, KEY, PAIRS, sumRound } from '../../support/summed-rounds';
 

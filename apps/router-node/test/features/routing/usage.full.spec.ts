@@ -1,7 +1,7 @@
 /** Tests the savings report, the score status and their metrics on a real node. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { usageReportSchema } from '@secagg/routing/internal';
+import { usageReportSchema } from '@secagg/routing/internal/report/usage-schemas';
 import { eventually } from '@secagg/test-support/wait';
 import { useTestNode } from '../../support/use-test-node';
 import { fixPauseBetweenPriors } from '../../support/prior-pause';

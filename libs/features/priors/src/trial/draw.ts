@@ -2,7 +2,7 @@
  * The randomised trial (docs/features/routing.md, "The trial"). Trial requests are the only routed requests that enter
  * a round, so nothing in this directory may depend on the node's own statistics, breakers or conversations.
  */
-import { joinKey } from '@secagg/schema/internal';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { sum } from '../helpers';
 import { type Random } from '../prior';
 import { MIN_FLEET_SD } from '../quality';

@@ -1,5 +1,5 @@
 /** Applies a list price to the tokens of a call. */
-import { type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 
 interface Rates {
   readonly input_usd_per_token: number;

@@ -1,5 +1,5 @@
 /** Computes the priors that steer the trial. They are a function of the published rounds alone. */
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { catalogueOf } from '../catalogue';
 import { priorOf } from '../combine';
 import { type RoundEvidence } from '../evidence';

@@ -1,5 +1,5 @@
 /** Completes the quality priors of a request's candidates with what their prices suggest. */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type Estimates } from '../prior';
 import { ASSUMED_QUALITY } from '../quality';
 

@@ -13,7 +13,7 @@
  * Routing updates the tables when it chooses a model, and again when the gateway reports which model answered. That
  * report can arrive after the conversation's next request.
  */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { MultiOwnerCache } from '../multi-owner-cache';
 import { type Conversation } from '../schemas';
 import { type Failover, extendFailover, findFailback, type Failback } from './failover';

@@ -1,5 +1,5 @@
 /** Decides when a conversation that had to use a fallback returns to its own model. */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Row } from '../decide/row';
 
 /** Providers cache a prompt for about this long, and only if it is about this large. */

@@ -3,7 +3,8 @@
  * model (docs/features/spending.md). Everything here is private state, which must not influence the trial.
  */
 import { type Prior } from '@secagg/priors';
-import { applyPrice, ASSUMED_TOKENS, findListPrice, isFreePrice } from '@secagg/priors/internal';
+import { ASSUMED_TOKENS, findListPrice } from '@secagg/priors/internal/trial/list-costs';
+import { applyPrice, isFreePrice } from '@secagg/priors/internal/trial/prices';
 import { BoundedMap } from '../bounded-map';
 import { type KeyedHash } from '../conversation/affinity';
 import { CACHE_TTL_MS } from '../conversation/failover';

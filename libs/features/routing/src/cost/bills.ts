@@ -1,5 +1,5 @@
 /** The input and output types of the bill ledger. */
-import { type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { type CandidateCost, type Forecast } from './cost';
 
 /** A call that was made because of a ranking. */

@@ -7,7 +7,8 @@
  *
  * Checking the last 24 hours instead would let early savings fund a burst that exceeds the next window's limit.
  */
-import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Bill } from './bills';
 
 /** The default of a node's setting `maxCostRatio`. */

@@ -8,7 +8,7 @@
  * 2. The level of one caller's traffic moves from its kind's level to its own mean as its measurements grow.
  * 3. A model's effect is the average, over the callers, of its measurements divided by their traffic's level.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { FULL_CALLS } from './cost-cells';
 
 /** One caller's requests of one kind. */

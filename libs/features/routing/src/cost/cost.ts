@@ -8,14 +8,14 @@
 import { type Estimates, type Prior } from '@secagg/priors';
 import {
   ANSWER_USD_PER_TOKEN,
-  applyPrice,
-  applyRates,
   ASSUMED_TOKENS,
   ASSUMED_USD_PER_TOKEN,
   type CostRequest,
   findListPrice,
-} from '@secagg/priors/internal';
-import { clamp, type TokenUsage } from '@secagg/schema/internal';
+} from '@secagg/priors/internal/trial/list-costs';
+import { applyPrice, applyRates } from '@secagg/priors/internal/trial/prices';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { type Price } from '../schemas';
 import { FULL_CALLS } from './cost-cells';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';

@@ -1,5 +1,5 @@
 /** Tracks the bills that the node lacks: those that reports omit, and those that it awaits from the default model. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { BoundedMap } from '../bounded-map';
 import { FULL_CALLS } from './cost-cells';
 

@@ -1,6 +1,6 @@
 /** Learns from the calls of a ranked request. */
-import { applyPrice, applyRates } from '@secagg/priors/internal';
-import { type TokenUsage } from '@secagg/schema/internal';
+import { applyPrice, applyRates } from '@secagg/priors/internal/trial/prices';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { type Price } from '../schemas';
 import { type BilledCall } from './bills';
 import { predictCall } from './cost';

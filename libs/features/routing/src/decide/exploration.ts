@@ -3,7 +3,8 @@
  * probabilities, so nothing may override a draw.
  */
 import { type Random } from '@secagg/priors';
-import { computeWinProbabilities, drawIndex, sum, TRIAL_FRACTION, type TrialDraw } from '@secagg/priors/internal';
+import { sum } from '@secagg/priors/internal/helpers';
+import { computeWinProbabilities, drawIndex, TRIAL_FRACTION, type TrialDraw } from '@secagg/priors/internal/trial/draw';
 import { type RouteEntry } from '../schemas';
 import { type Prospect } from '../score/assessment';
 import { type Row } from './row';

@@ -1,7 +1,7 @@
 /** The first step of a decision: reads everything that the rules need to know about one request. */
 import { type Random } from '@secagg/priors';
-import { type TrialDraw } from '@secagg/priors/internal';
-import { joinKey } from '@secagg/schema/internal';
+import { type TrialDraw } from '@secagg/priors/internal/trial/draw';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type AffinityLookup, type AffinityTable, type KeyedHash } from '../conversation/affinity';
 import { chooseHome } from '../conversation/failover';
 import { type Quote } from '../cost/bills';

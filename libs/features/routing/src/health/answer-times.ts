@@ -1,5 +1,5 @@
 /** Remembers how long a model usually takes, to decide whether a call that got no answer is evidence against it. */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { BoundedMap } from '../bounded-map';
 import { type Call, MIN_NORMAL_RATE } from './change-detection';
 import { type Silence } from './outcomes';

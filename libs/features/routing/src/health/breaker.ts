@@ -1,5 +1,5 @@
 /** The state machine of one circuit breaker: closed, open, and half-open with probes. */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type FailureCause, type Health } from '../schemas';
 import { type Call, showsIncident, SUCCESS_EVIDENCE, weighCall } from './change-detection';
 

@@ -5,7 +5,8 @@
  * ratio. A missing report does not indicate a hanging call, because a gateway may report only a sample.
  */
 import { type PriorIndex } from '@secagg/priors';
-import { joinKey, MINUTE_MS } from '@secagg/schema/internal';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { BoundedMap } from '../bounded-map';
 import { type KeyedHash } from '../conversation/affinity';
 import { type ModelHealth } from '../schemas';

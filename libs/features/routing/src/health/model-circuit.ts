@@ -4,7 +4,7 @@
  * Any failure could be caused by the request, so a caller's failures first open only that caller's breaker. The shared
  * breaker opens if the evidence is sufficient without any single caller.
  */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { BoundedMap } from '../bounded-map';
 import { type FailureCause, type ModelHealth } from '../schemas';
 import { AnswerTimes } from './answer-times';

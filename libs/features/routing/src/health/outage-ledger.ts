@@ -1,4 +1,4 @@
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type Call } from './change-detection';
 import { type OutageFailures } from './outcomes';
 

@@ -1,5 +1,5 @@
 /** The outcomes of model calls, as the pipeline receives them. */
-import { groupBy } from '@secagg/priors/internal';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { type FailureCause } from '../schemas';
 
 /** The outcome of one attempt to call a model. */

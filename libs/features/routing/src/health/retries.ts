@@ -3,8 +3,8 @@
  * would reveal that it has recovered. The rule needs only the priors, and therefore survives a restart.
  */
 import { type Estimates, type Prior } from '@secagg/priors';
-import { MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
-import { joinKey } from '@secagg/schema/internal';
+import { MIN_OWN_EVIDENCE } from '@secagg/priors/internal/own-estimates';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { BoundedMap } from '../bounded-map';
 import { SUCCESS_MARGIN } from '../score/utility-scorer';
 import { FIRST_PROBE_MS, MIN_REQUESTS_BETWEEN_PROBES, RELAPSE_RECOVERY_SUCCESSES } from './breaker';

@@ -7,8 +7,8 @@
  * Grading choices by the beliefs that made them would show a gain even among equal models. Using only trial requests
  * would double the margin.
  */
-import { ASSUMED_QUALITY } from '@secagg/priors/internal';
-import { clamp } from '@secagg/schema/internal';
+import { ASSUMED_QUALITY } from '@secagg/priors/internal/quality';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type Contrast, type GainTotals, type Policy, type Side } from './gain-totals';
 import { type UsageReport } from './usage-schemas';
 import { type UsageTotals } from './usage-totals';

@@ -11,7 +11,7 @@
  * The gain per request is Σ shift_i × quality_i. The score of model i is observed with the probability s p_i, so its
  * importance weight is shift_i / (s p_i).
  */
-import { ASSUMED_QUALITY } from '@secagg/priors/internal';
+import { ASSUMED_QUALITY } from '@secagg/priors/internal/quality';
 import { type Draw } from '../decide/exploration';
 
 /** The factors on cost with which the forecast repeats routing. The factor 1 stands for routing without a ceiling. */

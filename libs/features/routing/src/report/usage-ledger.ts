@@ -1,6 +1,6 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
-import { sum } from '@secagg/priors/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { sum } from '@secagg/priors/internal/helpers';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type Bill } from '../cost/bills';
 import { type Draw } from '../decide/exploration';
 import { describeGain } from './gain-estimate';

@@ -6,7 +6,8 @@
  * "scored" if its answers have such ratings.
  */
 import { type Estimates } from '@secagg/priors';
-import { estimateQualities, type QualityBelief, summariseBeta } from '@secagg/priors/internal';
+import { summariseBeta } from '@secagg/priors/internal/combine';
+import { estimateQualities, type QualityBelief } from '@secagg/priors/internal/trial/quality-beliefs';
 import { type CandidateCost, estimateCosts, type Forecast } from '../cost/cost';
 import { type ParsedRequest, type RouteEntry, type RuleName } from '../schemas';
 

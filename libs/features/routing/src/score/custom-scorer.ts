@@ -3,8 +3,9 @@
  * no margin to precede the default model: any higher score is enough.
  */
 import { type Random, rank, rankRequestSchema } from '@secagg/priors';
-import { type QualityBelief, sampleNormal } from '@secagg/priors/internal';
-import { joinKey } from '@secagg/schema/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
+import { type QualityBelief } from '@secagg/priors/internal/trial/quality-beliefs';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type ParsedRequest } from '../schemas';
 import { type Assessment, canUseUtility, isModelScored, orderByScore, type Scores } from './assessment';
 

@@ -5,7 +5,7 @@
  * fleet's weight misses a fleet that is truthful about most models.
  */
 import { type Estimates, type Prior } from '@secagg/priors';
-import { contradicts, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
+import { contradicts, MIN_OWN_EVIDENCE } from '@secagg/priors/internal/own-estimates';
 import { type FleetAdvice } from '../schemas';
 import { type Assessment, computeUtility } from './assessment';
 

@@ -1,6 +1,7 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health. */
 import { type Estimates, type Prior, type Random } from '@secagg/priors';
-import { findListPrice, sampleNormal } from '@secagg/priors/internal';
+import { sampleNormal } from '@secagg/priors/internal/prior';
+import { findListPrice } from '@secagg/priors/internal/trial/list-costs';
 import { type CandidateCost, type Forecast, forecastFromPrior } from '../cost/cost';
 import { type FleetAdvice, type ParsedRequest, type RouteEntry } from '../schemas';
 import { assess, isModelScored, type Scores } from './assessment';

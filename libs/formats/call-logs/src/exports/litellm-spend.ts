@@ -10,7 +10,7 @@ import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { mapLoggedPayload } from '@secagg/gateway-formats/sources';
 import { readAnswerLength, readCount } from '@secagg/gateway-formats/token-usage';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { InvalidCellError } from '../cell-errors';
 import { type CallExport, type RowFacts } from './declaration';
 import { type ExportRow } from './export-row';

@@ -1,6 +1,6 @@
 /** Splits a JSON document, such as an OTLP export request, into the rows of its nested arrays. */
 import { SecaggError } from '@secagg/schema';
-import { MAX_JSON_DEPTH } from '@secagg/schema/internal';
+import { MAX_JSON_DEPTH } from '@secagg/schema/internal/json-structure';
 import { JSONParser, TokenType } from '@streamparser/json';
 import { BareNumbers } from './bare-numbers';
 import { LEFT_BRACKET, type RowRules, RowScanner, tooDeep } from './json-row-scanner';

@@ -1,6 +1,6 @@
 /** Parses the JSON that a report contains inside a string. */
 import { SecaggError } from '@secagg/schema';
-import { MAX_JSON_DEPTH } from '@secagg/schema/internal';
+import { MAX_JSON_DEPTH } from '@secagg/schema/internal/json-structure';
 import { measureContainer, parseDeferred } from './deferred-json';
 import { tooDeep } from './json-row-scanner';
 import { type ValueBudget } from './value-limit';

@@ -1,7 +1,7 @@
 /** Finds the end of one row in a stream of JSON bytes, and parses the row. */
 import { isUtf8 } from 'node:buffer';
 import { SecaggError } from '@secagg/schema';
-import { checkJsonStructure, MAX_JSON_DEPTH } from '@secagg/schema/internal';
+import { checkJsonStructure, MAX_JSON_DEPTH } from '@secagg/schema/internal/json-structure';
 import { asObject } from '../fields';
 import { catchRowProblem } from '../row-problems';
 import { quoteBareNumbers } from './bare-numbers';

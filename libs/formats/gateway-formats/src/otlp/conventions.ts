@@ -2,7 +2,7 @@
  * The attribute names of model calls in OpenTelemetry's current and earlier conventions, LiteLLM, OpenInference,
  * OpenLLMetry, the Vercel AI SDK and Langfuse.
  */
-import { type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { asNumber } from '../fields';
 import { type Attributes, findScalar } from './format';
 

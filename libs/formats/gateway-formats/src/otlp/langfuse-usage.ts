@@ -2,7 +2,7 @@
  * Reads Langfuse's usage and cost. Both are either lists of items that add up to the total, or, for the usage, the
  * provider's own object.
  */
-import { type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { asNumber, asObject, type JsonObject } from '../fields';
 import { readCount, readUsageDetails } from '../token-usage';
 import { type Attributes, readStructure } from './format';

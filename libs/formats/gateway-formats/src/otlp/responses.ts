@@ -1,6 +1,7 @@
 /** Encodes the responses that OpenTelemetry exporters expect. */
 import { type SecaggError } from '@secagg/schema';
-import { type IngestAnswer, problems } from '@secagg/schema/internal';
+import { type IngestAnswer } from '@secagg/schema/internal/ingest-answer';
+import { problems } from '@secagg/schema/internal/problems';
 import { type Signal } from './format';
 
 interface PartialSuccess {

@@ -1,5 +1,5 @@
 /** Checks that a call's cost per token and its speed use the same counts. */
-import { costPerToken } from '@secagg/schema/internal';
+import { costPerToken } from '@secagg/schema/internal/signal/request-values';
 import { describeRow, mapBareSpan, settings, type Values } from '../../test/map-span';
 import { type ReportedRow } from '../rows';
 import { MAPPERS } from '../sources';

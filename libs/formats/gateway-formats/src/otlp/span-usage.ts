@@ -1,5 +1,5 @@
 /** Reads the token counts and the cost of a span. */
-import { type TokenUsage } from '@secagg/schema/internal';
+import { type TokenUsage } from '@secagg/schema/internal/signal/observation';
 import { asNumber, asText } from '../fields';
 import { countTokens, readCount, toTokenUsage } from '../token-usage';
 import { NAMES, type Usage } from './conventions';

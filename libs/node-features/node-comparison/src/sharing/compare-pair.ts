@@ -5,15 +5,11 @@
  * Unlike private tests, these requests retain `drop_params` and a fixed output limit. Changing them could look like a
  * regression while a fleet upgrades.
  */
-import {
-  buildSharedRepeat,
-  type CallModel,
-  type ChatRequest,
-  judgeAnswers,
-  listExpectedCalls,
-  type Pairing,
-  sumBy,
-} from '@secagg/comparison';
+import { buildSharedRepeat } from '@secagg/comparison/added-fields';
+import { type CallModel } from '@secagg/comparison/call';
+import { type ChatRequest } from '@secagg/comparison/chat';
+import { sumBy } from '@secagg/comparison/counts';
+import { judgeAnswers, listExpectedCalls, type Pairing } from '@secagg/comparison/run-comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
 

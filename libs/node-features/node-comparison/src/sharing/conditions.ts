@@ -1,5 +1,5 @@
 /** Declares the conditions that prevent or distort shared comparisons. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 import { DAILY_LIMIT_FACTOR } from '@secagg/node-feature/pair-draw/ledger';
 
 export const sharingPaused = defineCondition<{ cause: string; hasSignals: boolean }>({

@@ -1,5 +1,6 @@
 /** Shared comparisons on the node's main thread. The core draws them, and this feature only calls the models. */
-import { exitCodes, HostFault, settingName } from '@secagg/host';
+import { exitCodes, HostFault } from '@secagg/host/faults';
+import { settingName } from '@secagg/host/settings/setting';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
 import { type DrawSettings, toDrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { openGateway, readGatewayKey } from '../open-gateway';

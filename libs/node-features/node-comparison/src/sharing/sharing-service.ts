@@ -1,11 +1,11 @@
 /** Carries out the core's draws, with a key, connections and a queue that private tests never use. */
-import { pause } from '@secagg/coordinator-api';
-import { type ChatRequest, MAX_REQUEST_BYTES } from '@secagg/comparison';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type ChatRequest, MAX_REQUEST_BYTES } from '@secagg/comparison/chat';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
 import { type AdmittedDraw } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type SharingSettings } from '../settings';
 import { comparePair } from './compare-pair';
 import { type SharingCounts, type SharingJobs, type SharingSummary } from './worker';

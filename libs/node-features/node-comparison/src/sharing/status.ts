@@ -1,7 +1,8 @@
 /** Reports the counts of shared comparisons, and the problems that prevent or distort them. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { formatDollars, sumBy } from '@secagg/comparison';
-import { type Condition } from '@secagg/conditions';
+import { sumBy } from '@secagg/comparison/counts';
+import { formatDollars } from '@secagg/comparison/format';
+import { type Condition } from '@secagg/conditions/condition';
 import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import {
   countPending,

@@ -2,8 +2,10 @@
  * Draws requests for shared comparisons. A draw depends only on the request, the owner's settings and fresh random
  * numbers (docs/design/privacy-analysis.md, "Shared comparisons").
  */
-import { isAllowed, isExcerpt, isOrdinaryCall, readRequest, toFields } from '@secagg/comparison';
-import { compareKeys, HOUR_MS } from '@secagg/schema/internal';
+import { readRequest } from '@secagg/comparison/chat';
+import { isAllowed, isExcerpt, isOrdinaryCall, toFields } from '@secagg/comparison/logged-call';
+import { compareKeys } from '@secagg/schema/internal/signal/key';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 export interface DrawSettings {
   readonly compareTraffic?: readonly string[] | undefined;

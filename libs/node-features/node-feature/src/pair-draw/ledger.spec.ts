@@ -1,4 +1,4 @@
-import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
 import { type DrawRules, type Pair } from './draw';
 import { countEligible, createLedger, type DrawLedger, startDay } from './ledger';
 

@@ -1,7 +1,8 @@
 /** The stored counts of shared comparisons, and the conditions under which the node draws. */
-import { sumBy } from '@secagg/comparison';
+import { sumBy } from '@secagg/comparison/counts';
 import { type RoundConfig } from '@secagg/schema';
-import { DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
+import { parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type DrawRules, type Pair } from './draw';
 
 /** Drawing stops for the day at this multiple of the configured traffic. */

@@ -1,4 +1,4 @@
-import { type FleetAgreement } from '@secagg/priors/internal';
+import { type FleetAgreement } from '@secagg/priors/internal/fleet-weight';
 import { type FleetAdvice } from '@secagg/routing';
 import { describeAdvice, listAdviceWarnings } from './advice-status';
 

@@ -1,9 +1,10 @@
 /** Reports whether the fleet's scores agree with the node's own, and whether they are worth following. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { type Condition } from '@secagg/conditions';
-import { type FleetAgreement, type RoundSource } from '@secagg/priors/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { type FleetAgreement } from '@secagg/priors/internal/fleet-weight';
+import { type RoundSource } from '@secagg/priors/internal/pack';
 import { type FleetAdvice } from '@secagg/routing';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { fleetDisagrees, fleetTooNoisy, fleetUnverified } from '../conditions';
 
 type AdviceStatus = NonNullable<RouterNodeStatus['fleet_advice']>;

@@ -1,15 +1,10 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/features/priors.md, "Callers"). */
 import { type OwnBucket, type OwnStatistics, type PriorOptions } from '@secagg/priors';
-import {
-  addSummaries,
-  type Measure,
-  NO_VALUES,
-  QUALITY_HALF_LIFE_FACTOR,
-  readSuccessLatency,
-  type Summary,
-} from '@secagg/priors/internal';
-import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { addSummaries, type Measure, NO_VALUES, type Summary } from '@secagg/priors/internal/evidence';
+import { readSuccessLatency } from '@secagg/priors/internal/latency-definition';
+import { QUALITY_HALF_LIFE_FACTOR } from '@secagg/priors/internal/score-evidence';
+import { MIN_OTHER_CALLS } from '@secagg/routing/internal/cost/cost-cells';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
 import { type OwnRequests, type SplitBucket } from '../store/own-requests';
 import { type Scale, weighCallers } from './caller-weights';

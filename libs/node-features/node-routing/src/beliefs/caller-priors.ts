@@ -1,7 +1,7 @@
 /** Selects the priors that apply to a caller (docs/features/priors.md, "Callers"). */
 import { type Prior } from '@secagg/priors';
 import { type Priors } from '@secagg/routing';
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 /** Rankings are assumed to use the ids of the reports for this long after one of them did. */
 const MATCH_LIFETIME_MS = DAY_MS;

@@ -1,8 +1,8 @@
 /** Computes separate priors for the callers whose own evidence the shared priors discount. */
 import { type KeyEvidence, type OwnBucket, type Prior, priorOf, type PriorOptions } from '@secagg/priors';
-import { catalogueOf } from '@secagg/priors/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
 import { splitSignalKey } from '@secagg/schema';
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type BoundedStatistics } from './bounded-statistics';
 
 /** Priors that replace the shared ones in the rankings of one caller. */

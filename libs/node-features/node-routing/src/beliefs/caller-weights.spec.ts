@@ -1,4 +1,4 @@
-import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal';
+import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal/evidence';
 import * as fc from 'fast-check';
 import { type Scale, weighCallers } from './caller-weights';
 

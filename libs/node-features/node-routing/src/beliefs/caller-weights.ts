@@ -4,7 +4,7 @@
  *
  * A fixed cap on a caller's share would be either too weak, or too strict for a busy, honest caller.
  */
-import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal';
+import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal/evidence';
 
 /** A rate is in [0, 1]. An amount, such as a latency, has no upper bound. */
 export type Scale = 'success' | 'quality' | 'amount';

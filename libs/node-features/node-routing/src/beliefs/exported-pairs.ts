@@ -1,7 +1,7 @@
 /** Selects the priors that the node exports as metrics. */
 import { type PairEstimates } from '@secagg/metrics';
 import { type Prior } from '@secagg/priors';
-import { summariseBeta } from '@secagg/priors/internal';
+import { summariseBeta } from '@secagg/priors/internal/combine';
 
 /** Each pair has up to eight series, and a catalogue can have many thousands of pairs. */
 const MAX_EXPORTED_PAIRS = 200;

@@ -4,20 +4,18 @@
  * and its timing must not reveal this work.
  */
 import { setImmediate as turn } from 'node:timers/promises';
-import { pause } from '@secagg/coordinator-api';
-import { type BackgroundTasks } from '@secagg/host';
-import { Changes } from '@secagg/http';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { Changes } from '@secagg/http/changes';
 import { type Prior, type PriorIndex, type PriorOptions, type PriorsPack } from '@secagg/priors';
-import {
-  expiryOf,
-  type FleetAgreement,
-  preferOwnEstimates,
-  type PriorProblem,
-  type RoundSource,
-  type TaskChoice,
-} from '@secagg/priors/internal';
+import { type FleetAgreement } from '@secagg/priors/internal/fleet-weight';
+import { preferOwnEstimates } from '@secagg/priors/internal/own-estimates';
+import { expiryOf, type PriorProblem, type RoundSource } from '@secagg/priors/internal/pack';
+import { type TaskChoice } from '@secagg/priors/internal/rank';
 import { SecaggError } from '@secagg/schema';
-import { HOUR_MS, joinKey, MINUTE_MS, type OwnValues } from '@secagg/schema/internal';
+import { type OwnValues } from '@secagg/schema/internal/own-values';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
 import { TASKS } from '../tasks';

@@ -10,21 +10,20 @@ import {
   type PriorOptions,
   type RoundEvidence,
 } from '@secagg/priors';
-import {
-  catalogueOf,
-  cellOf,
-  choicesOf,
-  type FleetAgreement,
-  getNoiseVariance,
-  findModelVersion,
-  MEASURES,
-  type RoundSource,
-  type TaskChoice,
-  usesSuccessLatency,
-} from '@secagg/priors/internal';
-import { roundKey } from '@secagg/protocol/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
+import { cellOf } from '@secagg/priors/internal/combine';
+import { MEASURES } from '@secagg/priors/internal/evidence';
+import { type FleetAgreement } from '@secagg/priors/internal/fleet-weight';
+import { usesSuccessLatency } from '@secagg/priors/internal/latency-definition';
+import { findModelVersion, type RoundSource } from '@secagg/priors/internal/pack';
+import { choicesOf, type TaskChoice } from '@secagg/priors/internal/rank';
+import { getNoiseVariance } from '@secagg/priors/internal/score-evidence';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { splitSignalKey } from '@secagg/schema';
-import { DEFAULT_WITHHOLD_BELOW, isWatchKey, type OwnValues, signalKeySchema } from '@secagg/schema/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { type OwnValues } from '@secagg/schema/internal/own-values';
+import { signalKeySchema } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { OwnTotals } from '../own-values/own-totals';
 import { type OwnRequests } from '../store/own-requests';
 import { BoundedStatistics } from './bounded-statistics';

@@ -3,13 +3,17 @@
  * "Totals of cohorts").
  */
 import { ParentClient, type RouterNodeStatus } from '@secagg/client';
-import { backoffDelay, pause } from '@secagg/coordinator-api';
-import { failureFields, readTokenFile, settingName } from '@secagg/host';
+import { backoffDelay, pause } from '@secagg/coordinator-api/http/backoff';
+import { readTokenFile } from '@secagg/host/key-file';
+import { failureFields } from '@secagg/host/logs';
+import { settingName } from '@secagg/host/settings/setting';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { cellOf, TOTALS } from '@secagg/priors/internal';
-import { bitOf, listNoiseByKey, noiseOf, openTotal } from '@secagg/protocol/internal';
+import { cellOf } from '@secagg/priors/internal/combine';
+import { type Total, TOTALS } from '@secagg/schema/internal/messages/total';
+import { listNoiseByKey, noiseOf, openTotal } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { bitOf } from '@secagg/protocol/internal/core/round/decision';
 import { SecaggError } from '@secagg/schema';
-import { MINUTE_MS, type Total } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type RoutingHost } from '../host';
 import { TASKS } from '../tasks';
 

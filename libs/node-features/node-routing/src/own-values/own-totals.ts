@@ -1,8 +1,11 @@
 /** Adds up the gateway's recent requests by model and by pair, for the node's page before the fleet's first result. */
 import { addStatistics, noOwnStatistics, type OwnBucket, type OwnStatistics } from '@secagg/priors';
-import { readSuccessLatency, type Summary } from '@secagg/priors/internal';
+import { type Summary } from '@secagg/priors/internal/evidence';
+import { readSuccessLatency } from '@secagg/priors/internal/latency-definition';
 import { splitSignalKey } from '@secagg/schema';
-import { type ModelProfile, type OwnValues, rateError } from '@secagg/schema/internal';
+import { rateError } from '@secagg/schema/internal/layout/displayed-values';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
+import { type OwnValues } from '@secagg/schema/internal/own-values';
 import { HOUR_MS } from '../retention-limits';
 
 const MAX_MODELS = 50;

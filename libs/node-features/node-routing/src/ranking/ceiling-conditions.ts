@@ -1,5 +1,5 @@
 /** Declares the conditions of the spending ceiling. */
-import { defineCondition } from '@secagg/conditions';
+import { defineCondition } from '@secagg/conditions/condition';
 
 export const ceilingWithoutDefault = defineCondition({
   reason: 'ceiling_without_default',

@@ -1,6 +1,6 @@
 /** Explains why the spending ceiling does not work as the operator expects (docs/features/spending.md). */
-import { type Condition } from '@secagg/conditions';
-import { limitScoredShare } from '@secagg/priors/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { limitScoredShare } from '@secagg/priors/internal/trial/limits';
 import { type ParsedRequest, type UsageReport } from '@secagg/routing';
 import {
   billsUnknown,

@@ -1,7 +1,7 @@
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
-import { formatOmitted } from '@secagg/schema/internal';
+import { formatOmitted } from '@secagg/schema/internal/short-list';
 import { type RoutingHost } from '../host';
 import { modelNotInCatalogue } from '../conditions';
 

@@ -1,6 +1,6 @@
 /** Detects gateways that report routed requests without their ranking id, which the node mistakes for named calls. */
-import { type Condition } from '@secagg/conditions';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type Condition } from '@secagg/conditions/condition';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { routedWithoutRankingId } from '../conditions';
 
 const PERIOD_MS = HOUR_MS;

@@ -1,6 +1,7 @@
-import { pause } from '@secagg/coordinator-api';
-import { type BackgroundTasks, type Task } from '@secagg/host';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api/http/backoff';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
+import { type Task } from '@secagg/host/tasks/task-conditions';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 /** A crash loses the updates of at most this interval. Saving each would add a disk write to every request. */
 const SAVE_INTERVAL_MS = MINUTE_MS;

@@ -1,4 +1,4 @@
-import { BackgroundTasks } from '@secagg/host';
+import { BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { type OutageFailures, RoutingPipeline } from '@secagg/routing';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';

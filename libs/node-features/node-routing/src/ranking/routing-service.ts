@@ -1,5 +1,5 @@
 /** Runs the routing pipeline with the node's clock, randomness, priors and aliases. */
-import { createTextHmac } from '@secagg/crypto/internal';
+import { createTextHmac } from '@secagg/crypto/internal/text-hmac';
 import { aliasedKey } from '@secagg/gateway-formats/aliases';
 import {
   type OutageFailures,
@@ -8,8 +8,8 @@ import {
   type RouteAnswer,
   RoutingPipeline,
 } from '@secagg/routing';
-import { BillLedger } from '@secagg/routing/internal';
-import { joinKey } from '@secagg/schema/internal';
+import { BillLedger } from '@secagg/routing/internal/cost/bill-ledger';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';

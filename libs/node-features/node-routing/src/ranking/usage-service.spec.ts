@@ -1,6 +1,6 @@
-import { BackgroundTasks } from '@secagg/host';
+import { BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { type StoredUsage } from '@secagg/routing';
-import { SpendingCeiling } from '@secagg/routing/internal';
+import { SpendingCeiling } from '@secagg/routing/internal/cost/ceiling';
 import { pino } from 'pino';
 import { UsageService } from './usage-service';
 

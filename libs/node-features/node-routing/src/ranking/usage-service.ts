@@ -7,15 +7,12 @@ import {
   type UsagePeriod,
   type UsageReport,
 } from '@secagg/routing';
-import {
-  type Bill,
-  type ComparedScore,
-  type Comparison,
-  findStoredDebt,
-  type ScoreStatus,
-  type SpendingCeiling,
-} from '@secagg/routing/internal';
-import { type BackgroundTasks } from '@secagg/host';
+import { type Bill } from '@secagg/routing/internal/cost/bills';
+import { type SpendingCeiling } from '@secagg/routing/internal/cost/ceiling';
+import { type ComparedScore, type Comparison } from '@secagg/routing/internal/report/gain-totals';
+import { findStoredDebt } from '@secagg/routing/internal/report/usage-ledger';
+import { type ScoreStatus } from '@secagg/routing/internal/report/usage-schemas';
+import { type BackgroundTasks } from '@secagg/host/tasks/background-tasks';
 import { type RoutingJobs } from '../host';
 import { TASKS } from '../tasks';
 import { saveRegularly } from './regular-saving';

@@ -18,8 +18,9 @@ import { readHookIds, toId } from '@secagg/gateway-formats/reported-ranking';
 import { type Row, type SkipReason } from '@secagg/gateway-formats/rows';
 import { type RawReport } from '@secagg/node-feature/worker';
 import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
-import { type BilledCall, MAX_ID_LENGTH, MAX_RESPONSE_IDS } from '@secagg/routing/internal';
-import { modelSchema } from '@secagg/schema/internal';
+import { type BilledCall } from '@secagg/routing/internal/cost/bills';
+import { MAX_ID_LENGTH, MAX_RESPONSE_IDS } from '@secagg/routing/internal/schemas';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
 import { readFirstContentMs, readSilence } from './silence';
 
 /** These failures are not observations, but they can show that the model is unusable for some or all callers. */

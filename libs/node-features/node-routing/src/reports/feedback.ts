@@ -6,7 +6,8 @@ import { REPORTED_BY_HOOK } from '@secagg/gateway-formats/reported-ranking';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type SettledRow } from '@secagg/node-feature/worker';
 import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
-import { type BilledCall, condenseOutcomes } from '@secagg/routing/internal';
+import { type BilledCall } from '@secagg/routing/internal/cost/bills';
+import { condenseOutcomes } from '@secagg/routing/internal/health/outcomes';
 import { type CallDetails } from './call-details';
 
 export interface RoutingFeedback {

@@ -1,6 +1,7 @@
 /** Serves the gateway's own values to the node's page. They contain no noise, so they never appear in the signal. */
-import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
-import { ownValuesSchema } from '@secagg/schema/internal';
+import { describeReply, json } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { ownValuesSchema } from '@secagg/schema/internal/own-values';
 import { type RoutingParts } from '../parts';
 import { FIRST_PRIORS_WAIT_MS } from './priors';
 

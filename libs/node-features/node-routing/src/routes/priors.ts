@@ -1,22 +1,13 @@
 /** Serves the current priors: immediately, by long poll, or as a stream of change events. */
 import { type Choices, type RoundHistoryPage } from '@secagg/client';
-import { choicesSchema, roundHistorySchema } from '@secagg/client/internal';
-import {
-  defineOperation,
-  describeReply,
-  events,
-  EVENTS_TYPE,
-  integerText,
-  json,
-  JSON_TYPE,
-  jsonReply,
-  type Operation,
-  waitParameter,
-} from '@secagg/http';
+import { choicesSchema, roundHistorySchema } from '@secagg/client/internal/router-node/replies';
+import { describeReply, events, EVENTS_TYPE, json, JSON_TYPE } from '@secagg/http/content';
+import { defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { integerText, waitParameter } from '@secagg/http/parameters';
 import { type PriorsPack } from '@secagg/priors';
-import { priorsPackSchema } from '@secagg/priors/internal';
+import { priorsPackSchema } from '@secagg/priors/internal/pack';
 import { SecaggError } from '@secagg/schema';
-import { joinKey, modelSchema, signalKeySchema, taskSchema } from '@secagg/schema/internal';
+import { joinKey, modelSchema, signalKeySchema, taskSchema } from '@secagg/schema/internal/signal/key';
 import * as z from 'zod';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingParts } from '../parts';

@@ -1,6 +1,6 @@
 /** The route trusts the compiled schema whenever it accepts a request, so it must agree with the interpreted schema. */
 import { inspect } from 'node:util';
-import { requestRankSchema } from '@secagg/client/internal';
+import { requestRankSchema } from '@secagg/client/internal/router-node/replies';
 import * as fc from 'fast-check';
 import { compile } from 'zod';
 

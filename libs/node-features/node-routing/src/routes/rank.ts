@@ -1,7 +1,15 @@
-import { requestRankAnswerSchema, requestRankSchema, routingDecisionsSchema } from '@secagg/client/internal';
-import { parseJsonBody } from '@secagg/host';
-import { type Call, defineOperation, describeReply, integerText, json, jsonReply, type Operation } from '@secagg/http';
-import { matchCandidateNames, MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing/internal';
+import {
+  requestRankAnswerSchema,
+  requestRankSchema,
+  routingDecisionsSchema,
+} from '@secagg/client/internal/router-node/replies';
+import { parseJsonBody } from '@secagg/host/json-text';
+import { describeReply, json } from '@secagg/http/content';
+import { type Call, defineOperation, jsonReply, type Operation } from '@secagg/http/operation';
+import { integerText } from '@secagg/http/parameters';
+import { matchCandidateNames } from '@secagg/routing/internal/decide/candidate-names';
+import { MAX_DECISIONS } from '@secagg/routing/internal/report/decision-log';
+import { usagePeriodSchema, usageReportSchema } from '@secagg/routing/internal/report/usage-schemas';
 import { SecaggError } from '@secagg/schema';
 import { compile } from 'zod';
 import { type RoutingParts } from '../parts';

@@ -1,6 +1,6 @@
 /** Splits the statistics of one model–task pair and time bucket by caller, in a bounded number of parts. */
 import { addStatistics, noOwnStatistics, type OwnStatistics } from '@secagg/priors';
-import { type Summary } from '@secagg/priors/internal';
+import { type Summary } from '@secagg/priors/internal/evidence';
 
 /** Statistics by the keyed hash of a caller, by group, or under `ANONYMOUS` or `UNATTRIBUTED`. */
 export type CallerParts = Map<string, OwnStatistics>;

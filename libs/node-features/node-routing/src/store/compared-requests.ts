@@ -6,7 +6,7 @@ import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type WorkerHost } from '@secagg/node-feature/worker';
-import { type ComparedScore } from '@secagg/routing/internal';
+import { type ComparedScore } from '@secagg/routing/internal/report/gain-totals';
 import { type RewardObservation } from '@secagg/schema';
 
 const ROWS_PER_STEP = 5000;

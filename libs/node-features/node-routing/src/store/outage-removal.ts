@@ -1,6 +1,6 @@
 import { noOwnStatistics } from '@secagg/priors';
 import { type OutageFailures } from '@secagg/routing';
-import { joinKey } from '@secagg/schema/internal';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type OwnRequests } from './own-requests';
 
 /**

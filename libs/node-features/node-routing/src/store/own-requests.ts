@@ -5,8 +5,8 @@
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
 import { noOwnStatistics, type OwnBucket, type OwnStatistics } from '@secagg/priors';
-import { BoundedMap } from '@secagg/routing/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { BoundedMap } from '@secagg/routing/internal/bounded-map';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { MAX_PARTS } from '../retention-limits';
 import { addToPart, ANONYMOUS, type CallerParts, removeFailures, sumParts, UNATTRIBUTED } from './caller-parts';
 

@@ -2,7 +2,7 @@
 import { type ScoredRequest } from '@secagg/node-feature/core-types';
 import { type AddedRequest, type StoreEvent, type WorkerHost } from '@secagg/node-feature/worker';
 import { addStatistics, noOwnStatistics, type OwnStatistics, statisticsOf } from '@secagg/priors';
-import { scored } from '@secagg/priors/internal';
+import { scored } from '@secagg/priors/internal/evidence';
 import { type RewardObservation } from '@secagg/schema';
 import { ANONYMOUS, type CallerParts } from './caller-parts';
 import { ComparedRequests } from './compared-requests';

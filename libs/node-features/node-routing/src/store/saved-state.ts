@@ -3,8 +3,8 @@ import { type SqlValue } from '@secagg/journal/sqlite';
 import { type SealedTable } from '@secagg/node-feature/sealed-rows';
 import { type WorkerHost } from '@secagg/node-feature/worker';
 import { type StoredUsage } from '@secagg/routing';
-import { USAGE_RETENTION_HOURS } from '@secagg/routing/internal';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { USAGE_RETENTION_HOURS } from '@secagg/routing/internal/report/usage-ledger';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 export function createStateJobs({ database, seal }: WorkerHost) {
   const list = (table: SealedTable) => {

@@ -1,5 +1,6 @@
 /** `caption-rates.scheduled.spec.ts` measures the rule with the product's noise. */
-import { DAY_MS, type RegressionReport } from '@secagg/schema/internal';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { COLUMNS, type ColumnName } from '../models/rows';
 import { type Alarm, type CaptionContext, describeChangeSince, findChanges, listAlarms, writeCaption } from './caption';

@@ -1,13 +1,9 @@
 /** States whether and when a measure changed, consistently with the alarms of the regression report. */
-import { describeMemberChange, findNearbyChange } from '@secagg/regressions';
-import {
-  DAY_MS,
-  formatRange,
-  type MemberHistory,
-  type Regression,
-  type RegressionReport,
-  roundLowerBound,
-} from '@secagg/schema/internal';
+import { describeMemberChange } from '@secagg/regressions/describe';
+import { findNearbyChange } from '@secagg/regressions/member-changes';
+import { formatRange, roundLowerBound } from '@secagg/schema/internal/layout/displayed-values';
+import { type MemberHistory, type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { formatDate } from '../parts/format';
 import { type Cell, COLUMNS, type ColumnName } from '../models/rows';
 import { findLevels, type Level, type Levels, type Scale, type Unconfirmed } from './levels';

@@ -1,5 +1,5 @@
-import { type HistoryPoint, type PairHistory } from '@secagg/coordinator-api';
-import { type PairSeries } from '@secagg/regressions';
+import { type HistoryPoint, type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type PairSeries } from '@secagg/regressions/history';
 import { buildChart, describeMarks, describeReach, findTimeRange } from './charts';
 import { listSeries } from './series';
 

@@ -1,7 +1,7 @@
 /** Lays out the charts of a row's details, and writes the texts that explain their points and marks. */
-import { type PairHistory } from '@secagg/coordinator-api';
-import { describeMemberChange } from '@secagg/regressions';
-import { type MemberChange, type MemberHistory } from '@secagg/schema/internal';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { describeMemberChange } from '@secagg/regressions/describe';
+import { type MemberChange, type MemberHistory } from '@secagg/schema/internal/regression-report';
 import { COLUMNS, describeCell, explainLimits, toCell } from '../models/rows';
 import { formatInterval } from '../models/wording';
 import { type ChartLine } from '../parts/chart';

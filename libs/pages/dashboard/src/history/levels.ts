@@ -2,7 +2,7 @@
  * Divides a measure's history into periods with clearly different levels (docs/design/adr/0288). Each day starts as a
  * period of its own. The two most similar neighbours are merged until all neighbours differ clearly.
  */
-import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 
 export interface Sample {
   /** The times of the sample's first and last round. */

@@ -1,7 +1,8 @@
 /** Converts a pair's history, and the series of the regression report, to one form for charts and captions. */
-import { type MeasureHistory, type PairHistory } from '@secagg/coordinator-api';
-import { type PairSeries } from '@secagg/regressions';
-import { type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/internal';
+import { type MeasureHistory, type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type PairSeries } from '@secagg/regressions/history';
+import { type DisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 import { COLUMNS, type ColumnName } from '../models/rows';
 import { type Sample } from './levels';
 

@@ -2,8 +2,10 @@
  * Marks the pooled values whose history has a confirmed change. A history is expensive for the service, so the page
  * requests only those of the rows whose last day differs from their pooled values.
  */
-import { type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
-import { type DisplayedValue, QUANTITIES, readDisplayedValue } from '@secagg/schema/internal';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { type DisplayedValue, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { request, UNTIL_CHANGED, usePolled } from '../api/request';
 import { describeChangeSince } from '../history/caption';

@@ -1,5 +1,5 @@
 /** Gives each dash in the fleet's table its own reason. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import { type Withheld } from '@secagg/schema';
 import { type FleetRow } from './fleet-rows';
 import { type ColumnName, getTitle, type Remark, type Row } from './rows';

@@ -1,5 +1,5 @@
 /** Plots latency distributions as bars on a logarithmic axis that all models share. */
-import { type ModelProfile } from '@secagg/schema/internal';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
 import { formatPercent } from '../parts/format';
 
 type Bars = NonNullable<ModelProfile['latency_distribution']>;

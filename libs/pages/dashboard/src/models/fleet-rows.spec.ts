@@ -1,8 +1,12 @@
 /** Builds the table from what the services would serve. The sums are exact, but declare noise. */
-import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
-import { buildRegressionReport, summariseRound } from '@secagg/regressions';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { summariseRound } from '@secagg/regressions/summary';
 import { type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, encodeObservation, type Regression } from '@secagg/schema/internal';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type Regression } from '@secagg/schema/internal/regression-report';
 import { listDifferingPairs } from './changed-values';
 import { explainDashes, listDashReasons } from './dashes';
 import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';

@@ -1,18 +1,17 @@
 /** Builds the rows of the fleet's table: one for each model–task pair, or else one for a model's total. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
-import { type PairSeries, toPairSeries } from '@secagg/regressions';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { type PairSeries, toPairSeries } from '@secagg/regressions/history';
 import {
   type DisplayedValue,
-  GENERAL_TASK,
   listPublishedKeys,
-  type ModelProfile,
-  type OwnSuccess,
   readDisplayedValue,
   readProfileValue,
-  type Regression,
-  type RegressionReport,
-  splitKey,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
+import { type OwnSuccess } from '@secagg/schema/internal/own-values';
+import { type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { formatCount } from '../parts/format';
 import { addMarks } from './leaders';
 import { describeDates, findOlderValue, listTotalErrors } from './older-values';

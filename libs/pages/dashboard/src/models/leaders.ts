@@ -1,12 +1,7 @@
 /** Marks the highest or lowest values among the rows of each task (docs/design/adr/0260). */
-import {
-  computeBonferroniLimit,
-  type DisplayedQuantity,
-  type DisplayedValue,
-  QUANTITIES,
-  QUANTITY_BY_NAME,
-  roundLowerBound,
-} from '@secagg/schema/internal';
+import { type DisplayedValue, roundLowerBound } from '@secagg/schema/internal/layout/displayed-values';
+import { computeBonferroniLimit } from '@secagg/schema/internal/normal-quantile';
+import { type DisplayedQuantity, QUANTITIES, QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
 import { getRowKey, type TaskRow } from './task-groups';
 
 /** A page tests up to six measures in each task, so the usual 5% would put a false mark on most pages. */

@@ -1,5 +1,5 @@
 /** Shows the history of an open model–task pair that has no row in the table, such as one that is no longer used. */
-import { splitKey } from '@secagg/schema/internal';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { type JSX } from 'preact';
 import { changeView } from '../view/current-view';
 import { type DetailsProps, ModelDetails } from './model-details';

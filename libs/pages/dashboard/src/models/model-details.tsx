@@ -1,7 +1,8 @@
 /** Shows a model–task pair's history and latency distribution, and a node's comparison for the model. */
-import { type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
-import { describeModelLimits, listLimitedMeasures } from '@secagg/regressions';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type PairHistory } from '@secagg/coordinator-api/history/schema';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { describeModelLimits, listLimitedMeasures } from '@secagg/regressions/describe-limits';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type Polled, UNTIL_CHANGED, usePolled } from '../api/request';

@@ -1,6 +1,7 @@
 /** Answers "did a model become worse?" on both pages, from the fleet's regression report. */
-import { describeDetection, describeRegression } from '@secagg/regressions';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { describeRegression } from '@secagg/regressions/describe';
+import { describeDetection } from '@secagg/regressions/describe-limits';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type JSX } from 'preact';
 import { type Polled, type Problem } from '../api/request';
 import { formatDate } from '../parts/format';

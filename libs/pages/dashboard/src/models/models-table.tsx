@@ -1,6 +1,7 @@
 /** Shows the models of each task in one sortable table. Selecting a row expands its details. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
-import { type OwnSuccess, type RegressionReport } from '@secagg/schema/internal';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { type OwnSuccess } from '@secagg/schema/internal/own-values';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { type JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';

@@ -1,7 +1,9 @@
 /** Completes the week's table with older values, and dates the values that do not match the table's period. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import { type ValueSpan } from '@secagg/schema';
-import { describeCarriedSpans, type DisplayedQuantity, findEntry, type OlderValue } from '@secagg/schema/internal';
+import { describeCarriedSpans, findEntry } from '@secagg/schema/internal/layout/displayed-values';
+import { type OlderValue } from '@secagg/schema/internal/layout/older-values';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 import { formatDate } from '../parts/format';
 import { type TotalErrors } from './leaders';
 

@@ -1,6 +1,6 @@
 /** Converts the period that the table of models shows to a number of rounds. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
-import { isWithinDays } from '@secagg/schema/internal';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { isWithinDays } from '@secagg/schema/internal/layout/pool-rounds';
 
 export const PERIOD_LABELS = { round: 'Last round', day: 'Last day', week: 'Last week' };
 export type Period = keyof typeof PERIOD_LABELS;

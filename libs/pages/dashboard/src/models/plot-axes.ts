@@ -1,5 +1,5 @@
 /** Computes the scales and ticks of the plot of a task. */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { type Interval } from './plot-points';
 
 export interface Axis {

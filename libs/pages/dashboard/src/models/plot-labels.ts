@@ -1,5 +1,5 @@
 /** Places a label next to each point of a plot, so that no label covers another label or a point. */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 
 export interface Position {
   readonly x: number;

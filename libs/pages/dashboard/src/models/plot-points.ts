@@ -1,5 +1,5 @@
 /** Selects the values for the plot of a task: each model's cost, and its quality or success rate. */
-import { type DisplayedValue } from '@secagg/schema/internal';
+import { type DisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
 import { type FleetRow } from './fleet-rows';
 import { COLUMNS, describeCell } from './rows';
 

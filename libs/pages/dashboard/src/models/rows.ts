@@ -1,7 +1,6 @@
 /** Defines the columns of the tables of models, and formats and sorts their cells. */
-import { type PairSeries } from '@secagg/regressions';
+import { type PairSeries } from '@secagg/regressions/history';
 import {
-  type DisplayedQuantity,
   type DisplayedValue,
   formatPlainMean,
   formatRange,
@@ -9,12 +8,11 @@ import {
   LIMITED_SUFFIX,
   CAP_NOTE,
   RANGE_NOTE,
-  type ModelProfile,
-  QUANTITIES,
-  QUANTITY_BY_NAME,
   readProfileValue,
-  toRecord,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { type ModelProfile } from '@secagg/schema/internal/layout/model-profiles';
+import { toRecord } from '@secagg/schema/internal/signal/measures';
+import { type DisplayedQuantity, QUANTITIES, QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
 import { formatCount, formatEstimate, formatNumber } from '../parts/format';
 import { formatCurrent, type Series } from './wording';
 

@@ -1,5 +1,5 @@
 /** The controls above the table of models: its period and its filter. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import { type JSX } from 'preact';
 import { formatDate, formatRounds } from '../parts/format';
 import { Select } from '../parts/select';

@@ -1,14 +1,14 @@
 /** Explains the values in the fleet's table, and what the table lacks. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import {
   describeClosedPairs,
   listClosedModels,
-  listMeasureNotes,
   LOWER_BOUND_NOTE,
-  type RegressionReport,
-  splitKey,
   WEIGHT_NOTE,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { listMeasureNotes } from '@secagg/schema/internal/layout/measure-notes';
+import { type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { formatCount } from '../parts/format';
 import { type FleetRow } from './fleet-rows';
 import { type ColumnName, COLUMNS, explainLimits, listColumns } from './rows';

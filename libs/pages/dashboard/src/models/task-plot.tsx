@@ -1,5 +1,5 @@
 /** Plots the cost of a task's models against their quality or success rate. */
-import { RANGE_NOTE } from '@secagg/schema/internal';
+import { RANGE_NOTE } from '@secagg/schema/internal/layout/displayed-values';
 import { type JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Select } from '../parts/select';

@@ -1,4 +1,4 @@
-import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
 import { describeClearDifference, formatCurrent, listNotes, summarise } from './wording';
 
 const createRound = (round: number) => ({ round, time: new Date(Date.UTC(2026, 0, round)).toISOString() });

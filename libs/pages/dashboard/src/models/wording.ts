@@ -1,6 +1,9 @@
 /** The headline, values and footnotes of the models panel. */
-import { describeCollapses, describeRoundJump } from '@secagg/regressions';
-import { formatRange, QUANTITIES, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { describeCollapses } from '@secagg/regressions/describe';
+import { describeRoundJump } from '@secagg/regressions/round-jump';
+import { formatRange } from '@secagg/schema/internal/layout/displayed-values';
+import { type Regression, type RegressionReport } from '@secagg/schema/internal/regression-report';
+import { QUANTITIES } from '@secagg/schema/internal/signal/quantities';
 import { formatCount, formatDate } from '../parts/format';
 import { type Tone } from '../parts/panel';
 

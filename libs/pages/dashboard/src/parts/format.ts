@@ -1,5 +1,6 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { formatDuration, formatPlainMean, formatRange, LIMITED_SUFFIX } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { formatPlainMean, formatRange, LIMITED_SUFFIX } from '@secagg/schema/internal/layout/displayed-values';
 import { getTimeZone } from './time-zone';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');

@@ -1,13 +1,14 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
-import { type PublishedSignal, type TrendMeasure } from '@secagg/coordinator-api';
+import { type TrendMeasure } from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
 import {
   CAP_NOTE,
   capsLatency,
   LIMITED_NOTE,
   LOWER_BOUND_NOTE,
-  QUANTITY_BY_NAME,
   RANGE_NOTE,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/displayed-values';
+import { QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
 import { getBounds, isRate, listEncryptedPairs, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';

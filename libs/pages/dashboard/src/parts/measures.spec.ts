@@ -1,5 +1,6 @@
-import { type PublishedSignal, type Trends } from '@secagg/coordinator-api';
-import { rateError } from '@secagg/schema/internal';
+import { type Trends } from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { rateError } from '@secagg/schema/internal/layout/displayed-values';
 import { formatEstimate } from './format';
 import { listEncryptedPairs, listSeries, qualifyMean, readEstimate } from './measures';
 

@@ -1,12 +1,9 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
-import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
-import {
-  type DisplayedValue,
-  QUANTITY_BY_NAME,
-  rateError,
-  readDisplayedValue,
-  splitKey,
-} from '@secagg/schema/internal';
+import { type TrendMeasure, type Trends } from '@secagg/coordinator-api/coordinator/replies';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { type DisplayedValue, rateError, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 type Quantity = TrendMeasure | 'total_samples';

@@ -1,4 +1,4 @@
-import { type Session } from '@secagg/http';
+import { type Session } from '@secagg/http/logins';
 import { type ComponentChildren } from 'preact';
 import { getTimeZone } from './time-zone';
 

@@ -1,5 +1,7 @@
 /** Lists a service's problems, each with a title, its facts and one recommended action. */
-import { outlineProblem, type ReportedProblem, type Severity, type Step } from '@secagg/conditions';
+import { type Severity } from '@secagg/conditions/condition';
+import { outlineProblem, type ReportedProblem } from '@secagg/conditions/outline';
+import { type Step } from '@secagg/conditions/render';
 import { type JSX } from 'preact';
 import { toSentence } from './format';
 import { renderInlineCode } from './inline-code';

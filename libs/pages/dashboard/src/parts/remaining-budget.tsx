@@ -1,5 +1,5 @@
 /** States what is left of a privacy budget, in the words of `secagg budget show`. */
-import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { type RouterPrivacy } from '@secagg/coordinator-api/shared-status';
 import { type JSX } from 'preact';
 import { formatCount } from './format';
 

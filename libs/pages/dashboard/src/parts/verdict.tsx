@@ -1,5 +1,5 @@
 /** A one-sentence health summary, followed by the required actions. */
-import { getVerdict } from '@secagg/conditions';
+import { getVerdict } from '@secagg/conditions/verdict';
 import { type ComponentChildren } from 'preact';
 import { Sign } from './panel';
 import { type DueItem, DueList } from './problems';

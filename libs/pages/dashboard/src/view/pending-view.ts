@@ -2,7 +2,7 @@
  * Carries the reader's view across a login link. A command prints that link without the view, and a terminal opens it
  * in a new tab, so the view waits in the browser's local storage.
  */
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { restoreView } from './current-view';
 import { formatView, parseView } from './link';
 

@@ -4,9 +4,12 @@
  * repeats the computation.
  */
 import { verifyInclusion } from '@secagg/crypto';
-import { holds, type InputProofs, matchesCommitment, type ProvenCiphertext } from '@secagg/crypto/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { matchesCommitment } from '@secagg/crypto/internal/replication/seeds';
+import { type InputProofs, type ProvenCiphertext } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { type Bytes, type ContributionHeader, type InputProof, SecaggError, type Signed } from '@secagg/schema';
-import { type Evidence, headerMessage, reportMessage } from '@secagg/schema/internal';
+import { type Evidence } from '@secagg/schema/internal/messages/evidence';
+import { headerMessage, reportMessage } from '@secagg/schema/internal/messages/round';
 import { deriveEpoch } from '../../core/epoch/verified-epoch';
 import { bitOf, headerHash } from '../../core/round/decision';
 import { type AnnouncedRound, readAnnouncement } from '../../core/round/verified-round';

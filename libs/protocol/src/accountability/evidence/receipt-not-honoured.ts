@@ -15,13 +15,9 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import {
-  checkBytes,
-  type Receipt,
-  type ReceiptEvidence,
-  receiptEvidenceMessage,
-  receiptMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { type ReceiptEvidence, receiptEvidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { type Receipt, receiptMessage } from '@secagg/schema/internal/messages/round';
 import { getCoordinator, isToRouter } from '../../core/round/statements';
 import { type VerifiedRound } from '../../core/round/verified-round';
 import { openDocument, sameBytes } from '../../core/wire/documents';

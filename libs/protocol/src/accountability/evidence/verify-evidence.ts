@@ -1,6 +1,6 @@
 /** Encodes and verifies evidence, which proves to any party that another party misbehaved. */
 import { verifyMessage } from '@secagg/crypto';
-import { holds } from '@secagg/crypto/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
 import {
   type Bytes,
   type Certificate,
@@ -13,25 +13,19 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkByteList, checkBytes, isBytes } from '@secagg/schema/internal/bytes';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { type Evidence, evidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { certificateMessage, handOverMessage, type Role } from '@secagg/schema/internal/messages/fleet';
 import {
   answerMessage,
-  certificateMessage,
-  checkByteList,
-  checkBytes,
-  epochMessage,
-  type Evidence,
-  evidenceMessage,
-  handOverMessage,
   headerMessage,
-  isBytes,
   proposalMessage,
   receiptMessage,
   reportMessage,
-  type Role,
   roundConfigMessage,
-  seatMessage,
   voteBodyMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
 import { type CheckName } from '../../core/checks/names';
 import { epochHash } from '../../core/epoch/verified-epoch';
 import { type FleetView } from '../../core/fleet/fleet-view';

@@ -2,9 +2,9 @@
  * Verifies the sums of a round from the attestations of t members, without needing the contributions
  * (docs/design/protocol.md, "Attested outcome").
  */
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { type AttestedOutcome, type Decision, SecaggError, type Signed } from '@secagg/schema';
-import { type Outcome, outcomeMessage } from '@secagg/schema/internal';
+import { type Outcome, outcomeMessage } from '@secagg/schema/internal/messages/round';
 import { ensure, reject } from '../../core/checks/check';
 import { type OpenedSums } from '../../core/result/audited-round';
 import { type VerifiedDecision, verifyDecision } from '../../core/round/decision';

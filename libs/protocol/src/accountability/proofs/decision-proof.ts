@@ -10,7 +10,9 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { checkBytes, decisionProofMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { decisionProofMessage } from '@secagg/schema/internal/messages/transcript';
 import { sameDocument } from '../../core/wire/documents';
 import { blameFleet, inPart } from '../../core/wire/transcript-part';
 import { verifyEpoch } from '../../core/epoch/verified-epoch';

@@ -3,7 +3,7 @@
  * contributions (docs/design/protocol.md, "Inclusion proof").
  */
 import { type MerkleTree, merkleTree, verifyInclusion } from '@secagg/crypto';
-import { type ProvenLeaf, verifyNeighbours } from '@secagg/crypto/internal';
+import { type ProvenLeaf, verifyNeighbours } from '@secagg/crypto/internal/transcript/merkle';
 import {
   type Bytes,
   type ContributionHeader,
@@ -16,13 +16,12 @@ import {
   type Transcript,
 } from '@secagg/schema';
 import {
-  type HeaderLeaf,
   headerMessage,
   reportMessage,
   roundConfigMessage,
-  type Standing,
   voteBodyMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { type HeaderLeaf, type Standing } from '@secagg/schema/internal/messages/transcript';
 import { sameBytes } from '../../core/wire/documents';
 import {
   bitOf,

@@ -1,6 +1,6 @@
 /** Verifies a round that an observer did not take part in, under the rules that a participating router applies. */
 import { type AttestedOutcome, type RoundConfig, SecaggError } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { ensure } from '../../core/checks/check';
 import { type CheckName } from '../../core/checks/names';
 import { canReach, type ExtendedReach, verifyEpoch } from '../../core/epoch/verified-epoch';

@@ -1,7 +1,9 @@
 import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
-import { honestQuorum } from '@secagg/dp-noise/internal';
+import { honestQuorum } from '@secagg/dp-noise/internal/mechanism/plan-noise';
 import { type ClusterHash, type RoundConfig, type RoundNumber, SecaggError, type Signed } from '@secagg/schema';
-import { getRoundVersion, type PrivacyUnit, requiredWordBits, roundConfigMessage } from '@secagg/schema/internal';
+import { requiredWordBits } from '@secagg/schema/internal/layout/layout';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
+import { getRoundVersion, roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';

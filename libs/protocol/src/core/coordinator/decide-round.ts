@@ -3,7 +3,7 @@
  * (docs/design/protocol.md, "Checking and reporting" and "Deciding").
  */
 import { type AbortReason, SecaggError, type Signed, type Vote } from '@secagg/schema';
-import { abortRequestMessage, proposalMessage } from '@secagg/schema/internal';
+import { abortRequestMessage, proposalMessage } from '@secagg/schema/internal/messages/round';
 import { ensure } from '../checks/check';
 import { ownKey } from '../fleet/fleet-view';
 import { type Step } from '../role';

@@ -3,9 +3,9 @@
  * (docs/design/verified-inputs.md).
  */
 import { merkleTree } from '@secagg/crypto';
-import { holds } from '@secagg/crypto/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
 import { type Bytes, type Contribution, type PartyId, type Report, type Signed, type SubsetMask } from '@secagg/schema';
-import { type Evidence } from '@secagg/schema/internal';
+import { type Evidence } from '@secagg/schema/internal/messages/evidence';
 import { encodeEvidence, ProvenMisbehaviour, signedCertificate } from '../../accountability/evidence/verify-evidence';
 import { bitOf, type CheckedHeader } from '../round/decision';
 import { type VerifiedRound } from '../round/verified-round';

@@ -3,13 +3,9 @@
  * stores them for the authority to fetch. They grant no rights.
  */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import {
-  checkBytes,
-  DAY_MS,
-  enrolmentMessage,
-  enrolmentRequestMessage,
-  invitationMessage,
-} from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { enrolmentMessage, enrolmentRequestMessage, invitationMessage } from '@secagg/schema/internal/messages/fleet';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { ensure } from '../checks/check';
 import { type FleetView } from '../fleet/fleet-view';
 import { isEnrolled, verifyEnrolment } from '../fleet/enrolment';

@@ -1,7 +1,8 @@
 /** The coordinator's side of setting up epochs and evicting them from memory (docs/design/protocol.md, "Epochs"). */
 import { sealingSuite } from '@secagg/crypto';
 import { type Bytes, type EpochSignature, type PartyId, type Seat, SecaggError, type Signed } from '@secagg/schema';
-import { epochMessage, seatMessage, unlessRefused } from '@secagg/schema/internal';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
 import { isCurrent, minCommitteeSize, serveTogether, type VerifiedEpoch } from '../epoch/verified-epoch';

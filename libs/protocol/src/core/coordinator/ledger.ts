@@ -4,21 +4,11 @@
  * derived from round events, so the ledger has no events of its own.
  */
 import { type Budget, type LedgerState } from '@secagg/dp-noise';
-import {
-  allocateRound,
-  type Allocation,
-  applyLedgerEvent,
-  availableAt,
-  type Balance,
-  DAY_MS,
-  decideCharge,
-  decideCorrection,
-  decideRelease,
-  emptyLedger,
-  finalCosts,
-  ledgerBalance,
-  unitsToRho,
-} from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { allocateRound, type Allocation } from '@secagg/dp-noise/internal/ledger/allocation';
+import { decideCharge, decideCorrection, decideRelease } from '@secagg/dp-noise/internal/ledger/decide';
+import { applyLedgerEvent, DAY_MS, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
+import { availableAt, type Balance, finalCosts, ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { type ClusterHash, type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { chargeKey, clusterBudget, formatAvailableAt } from '../round/budget';
 import { chargeEndMs, honestQuorum, roundCost, withNoise, withPrivacyErrors, worstCaseUnits } from '../round/privacy';

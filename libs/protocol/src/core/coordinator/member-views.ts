@@ -11,7 +11,8 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { closingMessage, encodeCanonical, Encoded, itemsIn } from '@secagg/schema/internal';
+import { encodeCanonical, Encoded, itemsIn } from '@secagg/schema/internal/codec/canonical-cbor';
+import { closingMessage } from '@secagg/schema/internal/messages/round';
 import { ownKey } from '../fleet/fleet-view';
 import { roundBinding } from '../round/verified-round';
 import { signDocument } from '../wire/documents';

@@ -7,9 +7,9 @@
  * Only a coordinator without a backup relies on the fleet for the highest number (progress-proofs.ts), because routers
  * may be unreachable. Numbers derived from the time would break quarantines, which count rounds.
  */
-import { identityPublicKey } from '@secagg/crypto/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
 import { type AbortReason, type RoundConfig, SecaggError, type Signed } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { MAX_NUMBER_GAP } from '../epoch/verified-epoch';
 import { type FleetView } from '../fleet/fleet-view';
 import { type Step } from '../role';

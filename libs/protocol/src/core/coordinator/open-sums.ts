@@ -6,7 +6,9 @@
  * holder can be asked for one. The coordinator starts with the first 2t-1 voters, because at least t of them hold each
  * piece. It queries the others after a grace period, or immediately if a member could not use a box.
  */
-import { checkPacked, type CiphertextSum, holds } from '@secagg/crypto/internal';
+import { checkPacked } from '@secagg/crypto/internal/pad/words';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { type CiphertextSum } from '@secagg/crypto/internal/suites/vector-cipher';
 import {
   type AnswerBody,
   type AttestedOutcome,
@@ -17,7 +19,8 @@ import {
   type Signed,
   type SubsetMask,
 } from '@secagg/schema';
-import { type Answer, answerBodyMessage, answerMessage, checkBytes, transferMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { type Answer, answerBodyMessage, answerMessage, transferMessage } from '@secagg/schema/internal/messages/round';
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';

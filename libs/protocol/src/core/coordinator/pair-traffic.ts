@@ -3,7 +3,10 @@
  * period of another length would open (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md).
  */
 import { type RoundConfig } from '@secagg/schema';
-import { DAY_MS, findPresence, isWatchKey, listSpanStarts } from '@secagg/schema/internal';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { listSpanStarts } from '@secagg/schema/internal/layout/spans';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { hidesCounts } from '../round/openings';
 import { getPresenceThreshold, listOpenPairs } from '../round/pair-minimum';
 import { noiseVariance } from '../round/privacy';

@@ -3,8 +3,9 @@
  * (docs/reference/rounds.md). The summary is derived from events and outlives the rounds, which are evicted from
  * memory soon after they finish.
  */
-import { WordSum } from '@secagg/crypto/internal';
-import { carriesTotals, DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal/layout/decode';
+import { carriesTotals } from '@secagg/schema/internal/layout/fields';
 import { implausibility } from '../../accountability/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';

@@ -6,7 +6,10 @@
  * because a replaced key may have been stolen.
  */
 import { type Decision, type Epoch, type EpochCertificate, SecaggError, type VoteBody } from '@secagg/schema';
-import { epochMessage, type ProgressProof, unlessRefused, voteBodyMessage } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { type ProgressProof } from '@secagg/schema/internal/messages/progress-proof';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { epochHash } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';
 import { type Step } from '../role';

@@ -1,6 +1,8 @@
 /** Determines who signed a read, and what that party may read (docs/design/protocol.md, "Signed reads"). */
 import { type Bytes, type Certificate, type Invitation, type PartyId, type ProblemCode } from '@secagg/schema';
-import { handOverMessage, invitationMessage, type ReadProof, unlessRefused } from '@secagg/schema/internal';
+import { handOverMessage, invitationMessage } from '@secagg/schema/internal/messages/fleet';
+import { type ReadProof } from '@secagg/schema/internal/messages/read-proof';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { LONGEST_INVITATION_MS, predates } from '../fleet/enrolment';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';
 import { isReadSigned, parseReadProof } from '../fleet/signed-read';

@@ -1,15 +1,15 @@
 /** Validates incoming contributions and issues receipts (docs/design/protocol.md, "Collecting"). */
 import { type Bytes, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
-  checkBytes,
   contributionMessage,
   quarantineMessage,
   type QuarantineNotice,
   type Receipt,
   receiptMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
-import { checkLength } from '@secagg/crypto/internal';
+} from '@secagg/schema/internal/messages/round';
+import { checkLength } from '@secagg/crypto/internal/check-length';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure, reject } from '../checks/check';
 import { type FleetView, isRevokedSince, ownKey } from '../fleet/fleet-view';

@@ -1,17 +1,16 @@
 /** The coordinator's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { type RoundPhase, SecaggError } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
 import {
   answerBodyMessage,
   answerMessage,
-  checkBytes,
-  epochMessage,
   proposalMessage,
   reportMessage,
   roundConfigMessage,
-  seatMessage,
   transferMessage,
   voteBodyMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
 import { beginWith, evolveDocuments } from '../fleet/update-fleet';
 import { restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
 import { checkTransition, type Role, type Transitions } from '../role';

@@ -7,7 +7,8 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { headerMessage, itemsIn, viewCanonical } from '@secagg/schema/internal';
+import { itemsIn, viewCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { headerMessage } from '@secagg/schema/internal/messages/round';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type Step } from '../role';
 import { type CheckedHeader, headerHash, type VerifiedDecision } from '../round/decision';

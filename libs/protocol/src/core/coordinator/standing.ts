@@ -1,7 +1,8 @@
 /** Tracks proven misbehaviour and excludes parties as the policy requires. */
 import { type Bytes, type EvidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
-import { checkBytes, evidenceKind } from '@secagg/schema/internal';
-import { domainHash } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { evidenceKind } from '@secagg/schema/internal/messages/evidence';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { ensure } from '../checks/check';
 import { authorityKeysOf } from '../fleet/fleet-view';
 import { hex } from '../wire/documents';

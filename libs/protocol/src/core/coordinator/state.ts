@@ -3,7 +3,7 @@
  * the events to persist and a reply, which may be sent only once those events are durable. After a crash, replaying the
  * persisted events rebuilds the state. role.ts lists the allowed phase transitions.
  */
-import { type CiphertextSum } from '@secagg/crypto/internal';
+import { type CiphertextSum } from '@secagg/crypto/internal/suites/vector-cipher';
 import { type LedgerState } from '@secagg/dp-noise';
 import {
   type AbortReason,

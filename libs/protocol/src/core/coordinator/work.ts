@@ -3,7 +3,9 @@
  * queue that could be lost.
  */
 import { type Bytes, type MemberIndex, type Message, type PartyId, type Work } from '@secagg/schema';
-import { decisionMessage, epochCertificateMessage, type WorkItem } from '@secagg/schema/internal';
+import { epochCertificateMessage } from '@secagg/schema/internal/messages/epoch';
+import { decisionMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { isSkippedEpoch, newestEpoch } from './numbering';
 import { epochInForce, findPendingSetup } from './epochs';
 import { answerTurn, assignMissing, decidedRouters, isToAttest } from './open-sums';

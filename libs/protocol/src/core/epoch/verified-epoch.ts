@@ -1,8 +1,10 @@
 /** A verified epoch certificate, which fixes the committee and its keys (docs/design/protocol.md, "Epochs"). */
 import { sealingSuite } from '@secagg/crypto';
-import { domainHash, pieces, quorum, usableThreshold } from '@secagg/crypto/internal';
+import { pieces, quorum, usableThreshold } from '@secagg/crypto/internal/replication/committee';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { type Bytes, type Epoch, type EpochCertificate, type PartyId, type SubsetMask } from '@secagg/schema';
-import { checkBytes, epochMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { allowsVersion, certificateOf, type FleetView } from '../fleet/fleet-view';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createClusterHash, type PartyId, SecaggError } from '@secagg/schema';
-import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { generateIdentityKey } from '@secagg/crypto';
 import {
   type Authority,

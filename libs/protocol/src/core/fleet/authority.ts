@@ -4,7 +4,7 @@
  * and the tests all create fleets the same way.
  */
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import { tolerance } from '@secagg/crypto/internal';
+import { tolerance } from '@secagg/crypto/internal/replication/committee';
 import {
   type Bytes,
   type ClusterHash,
@@ -17,13 +17,13 @@ import {
 } from '@secagg/schema';
 import {
   certificateMessage,
-  DAY_MS,
   type HandOver,
   handOverMessage,
   policyMessage,
   type Role,
   rosterMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { isSignedBy, signDocument } from '../wire/documents';
 import { corruptCandidates } from './fleet-view';
 

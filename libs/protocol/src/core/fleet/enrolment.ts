@@ -4,7 +4,7 @@
  * before signing the roster.
  */
 import { generateIdentityKey, signMessage, verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
 import {
   type Bytes,
   type Certificate,
@@ -16,16 +16,15 @@ import {
   type RandomBytes,
   SecaggError,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import {
-  checkBytes,
-  DAY_MS,
   enrolmentMessage,
-  HOUR_MS,
   invitationMessage,
   type InvitationToken,
   invitationTokenMessage,
-  unlessRefused,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { ensure, reject } from '../checks/check';
 import { type Identity, openDocument, sameBytes, signDocument } from '../wire/documents';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';

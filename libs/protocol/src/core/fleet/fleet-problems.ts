@@ -1,7 +1,10 @@
 /** Diagnoses, for `/readyz`, why the verified fleet documents prevent a party from taking part. */
-import { identityPublicKey } from '@secagg/crypto/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
-import { formatShortList, type NotReady, type Role, unlessRefused } from '@secagg/schema/internal';
+import { type Role } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { type NotReady } from '@secagg/schema/internal/readiness';
+import { formatShortList } from '@secagg/schema/internal/short-list';
 import { type Identity, sameBytes } from '../wire/documents';
 import { minCommitteeSize, serveTogether } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';

@@ -1,6 +1,7 @@
 /** The policy and roster, as signed by the authority (docs/design/protocol.md, "Fleet documents"). */
 import { verifyMessage } from '@secagg/crypto';
-import { domainHash, identityPublicKey } from '@secagg/crypto/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import {
   type Bytes,
   type Certificate,
@@ -12,17 +13,17 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import {
   certificateMessage,
-  checkBytes,
   type HandOver,
   type HandOverBody,
   handOverMessage,
   policyMessage,
   type Role,
   rosterMessage,
-  unlessRefused,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { LRUCache } from 'lru-cache';
 import { ensure } from '../checks/check';
 import { hex, type Identity, openDocument, sameBytes } from '../wire/documents';

@@ -6,7 +6,7 @@
  * Statements are ordered by time, so the authority and an online key need no shared counter. Parties reject statements
  * from the future, so that a stolen key cannot exhaust the timestamps.
  */
-import { domainHash } from '@secagg/crypto/internal';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import {
   type Bytes,
   type Freshness,
@@ -16,14 +16,13 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import {
-  checkBytes,
   freshnessKeyMessage,
   freshnessMessage,
   freshnessProofMessage,
-  policyMessage,
-  rosterMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/freshness';
 import { ensure } from '../checks/check';
 import { openDocument, sameBytes, signDocument } from '../wire/documents';
 import { type Authority } from './authority';

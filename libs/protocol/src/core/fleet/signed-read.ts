@@ -6,9 +6,11 @@
  * database write for each poll.
  */
 import { type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
-import { encodeCanonical, type ReadProof, readProofMessage, unlessRefused } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { type ReadProof, readProofMessage } from '@secagg/schema/internal/messages/read-proof';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { hex } from '../wire/documents';
 
 export interface ReaderKeys {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createClusterHash, type PartyId, type Signed } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical, rosterMessage } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { rosterMessage } from '@secagg/schema/internal/messages/fleet';
 import { signDocument } from '../wire/documents';
 import { evolveFleet, restoreView, storedView } from './update-fleet';
 import { namedView } from './view-of-round';

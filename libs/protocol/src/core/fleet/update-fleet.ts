@@ -2,7 +2,7 @@
  * Verifies and applies newer fleet documents, which are never rolled back (docs/design/protocol.md, "Fleet documents").
  */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { freshnessProofMessage } from '@secagg/schema/internal';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { AUTHORITY, encodeEvidence, ProvenMisbehaviour } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
 import { sameBytes, sameDocument } from '../wire/documents';

@@ -3,15 +3,11 @@
  * and attesting the recomputed sums (docs/design/protocol.md, "Answering" and "Attested outcome").
  */
 import { sealingSuite, wipe } from '@secagg/crypto';
-import {
-  type CommitmentContext,
-  copySecret,
-  domainMessage,
-  holds,
-  matchesCommitment,
-  secretBytes,
-  SEED_BYTES,
-} from '@secagg/crypto/internal';
+import { SEED_BYTES } from '@secagg/crypto/internal/pad/keystream';
+import { holds } from '@secagg/crypto/internal/replication/committee';
+import { type CommitmentContext, matchesCommitment } from '@secagg/crypto/internal/replication/seeds';
+import { domainMessage } from '@secagg/crypto/internal/transcript/hashing';
+import { copySecret, secretBytes } from '@secagg/crypto/internal/wipe';
 import {
   type AnswerBody,
   type Bytes,
@@ -30,7 +26,7 @@ import {
   type PieceSum,
   type SealedBox,
   transferMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
 import { ensure } from '../checks/check';
 import { type AuditedRound } from '../result/audited-round';
 import { type Step } from '../role';

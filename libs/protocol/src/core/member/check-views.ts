@@ -4,8 +4,10 @@
  */
 import { sealingSuite, wipe } from '@secagg/crypto';
 import { type Bytes, type MemberIndex, type PartyId, SecaggError, type Signed, type SubsetMask } from '@secagg/schema';
-import { checkBytes, closingMessage, headerMessage, type MemberView, unlessRefused } from '@secagg/schema/internal';
-import { checkLength } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { closingMessage, headerMessage, type MemberView } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
+import { checkLength } from '@secagg/crypto/internal/check-length';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { checkInRound, getCoordinator } from '../round/statements';

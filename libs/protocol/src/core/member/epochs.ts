@@ -11,7 +11,9 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { checkBytes, epochMessage, seatMessage, type WorkItem } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { epochMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { ensure } from '../checks/check';
 import { canReach, checkEpochTerms, type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { type FleetView, ownKey } from '../fleet/fleet-view';

@@ -1,6 +1,6 @@
 /** Adds up the keystreams of a decided group, once for all openings of a round. */
 import { wipe } from '@secagg/crypto';
-import { holds } from '@secagg/crypto/internal';
+import { holds } from '@secagg/crypto/internal/replication/committee';
 import { type Bytes, SecaggError, type SubsetMask } from '@secagg/schema';
 import { type DecidedGroup } from '../round/decision';
 import { hasPairMinimum } from '../round/openings';

@@ -3,7 +3,8 @@
  * an epoch").
  */
 import { type EpochCertificate } from '@secagg/schema';
-import { epochMessage, unlessRefused } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { canReach, isCurrent } from '../epoch/verified-epoch';
 import { certificateOf } from '../fleet/fleet-view';
 import { isSignedBy } from '../wire/documents';

@@ -1,6 +1,7 @@
 /** A committee member's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { type EpochCertificate, type Signed, type Vote } from '@secagg/schema';
-import { checkBytes, reportMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { reportMessage } from '@secagg/schema/internal/messages/round';
 import { wipe } from '@secagg/crypto';
 import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';

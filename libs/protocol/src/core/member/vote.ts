@@ -15,15 +15,15 @@ import {
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 import {
   abortRequestMessage,
-  checkBytes,
   decisionMessage,
   proposalMessage,
   reportMessage,
   voteBodyMessage,
-  type WorkItem,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type CheckName, ensure, openUnder, reject, under } from '../checks/check';
 import { canReach } from '../epoch/verified-epoch';

@@ -3,7 +3,9 @@
  * and compared (docs/design/protocol.md, "The signal" and "Privacy cost and ledger").
  */
 import { type Combination, type DecodedSums, type PartyId } from '@secagg/schema';
-import { decodeSums, type PrivacyUnit, readRoundSpans } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { readRoundSpans } from '@secagg/schema/internal/layout/spans';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { implausibility, type ImplausibleGroup } from '../../accountability/plausibility';
 import { computeRobustResult, type RobustReport } from '../../stored-rounds/groups/robust-result';
 import { noiseVariance, withNoise } from '../round/privacy';

@@ -5,7 +5,7 @@ import {
   getVectorResolution,
   getVectorShape,
   type VectorLayout,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/vector';
 import { noiseVariance } from '../round/privacy';
 import { type OpenedSums } from './audited-round';
 

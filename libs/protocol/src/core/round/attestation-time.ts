@@ -2,7 +2,7 @@
  * Estimates how long members need to attest a published round (docs/design/protocol.md, "Attested outcome"). Routers
  * wait that long for the outcome, and the coordinator retains the round that long. Every input is public.
  */
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { HEADER_BYTES } from '../verified-inputs/capacity';
 import { estimateCheckingMs } from './committee-time';
 import { type VerifiedDecision } from './decision';

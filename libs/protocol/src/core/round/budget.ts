@@ -10,9 +10,11 @@ import {
   type OpenCharge,
   type Protection,
 } from '@secagg/dp-noise';
-import { endOpenCharges, protectionOf, stricterProtection, windowMs } from '@secagg/dp-noise/internal';
+import { windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { endOpenCharges } from '@secagg/dp-noise/internal/ledger/state';
+import { protectionOf, stricterProtection } from '@secagg/dp-noise/internal/ledger/window';
 import { type Bytes, type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { hex } from '../wire/documents';
 import { createPolicyCheck, honestQuorum, LONGEST_CHARGE_DAYS, withNoise, worstCaseUnits } from './privacy';
 

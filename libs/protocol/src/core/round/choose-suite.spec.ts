@@ -1,4 +1,4 @@
-import { suiteBytes } from '@secagg/crypto/internal';
+import { suiteBytes } from '@secagg/crypto/internal/suites/suite';
 import { chooseSuite } from './choose-suite';
 
 const shape = { dimension: 100_000, bits: 26, maxParticipants: 300, members: 7, pieces: 21 };

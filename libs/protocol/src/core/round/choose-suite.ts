@@ -1,5 +1,6 @@
 /** Selects the cipher suite for a round whose plan does not specify one (see docs/design/rlwe.md). */
-import { packedLength, suiteByName, suiteBytes, suiteHasRoom } from '@secagg/crypto/internal';
+import { packedLength } from '@secagg/crypto/internal/pad/words';
+import { suiteByName, suiteBytes, suiteHasRoom } from '@secagg/crypto/internal/suites/suite';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
 
 type SuiteName = RoundConfig['suite'];

@@ -4,7 +4,7 @@
  * The waits end as soon as the members respond, so a generous estimate costs time only if a member fails.
  */
 import { type RoundConfig } from '@secagg/schema';
-import { layoutDimension } from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
 import { PREPARATION_MS } from './preparation-time';
 
 /** Like a router's allowances, this is about ten times the cost on an idle machine. */

@@ -4,7 +4,9 @@
  * Deriving the set from signed reports prevents the coordinator from choosing among several lists. A proposal does not
  * need more reports, because one invalid box could then block every round in which a member is absent.
  */
-import { checkLength, domainHash, merkleRoot } from '@secagg/crypto/internal';
+import { checkLength } from '@secagg/crypto/internal/check-length';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { merkleRoot } from '@secagg/crypto/internal/transcript/merkle';
 import {
   type AbortReason,
   type Bytes,
@@ -18,7 +20,8 @@ import {
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
-import { checkBytes, headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { type CheckName, ensure, reject, under } from '../checks/check';
 import { checkDisputes, checkProofDigests } from '../verified-inputs/contributions';
 import { hex, isSignedBy, sameBytes } from '../wire/documents';

@@ -4,9 +4,12 @@
  * the open pairs (docs/design/protocol.md, "The sequence of openings"). With `hides_counts`, it does not repeat the
  * counts of closed pairs and measures. Other rounds have only the last opening.
  */
-import { domainHash, pack, unpack, WordSum } from '@secagg/crypto/internal';
+import { pack, unpack, WordSum } from '@secagg/crypto/internal/pad/words';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { type Bytes, type RoundLayout } from '@secagg/schema';
-import { findPresence, isWatchKey, locateGatedMeasures, type WorkItem } from '@secagg/schema/internal';
+import { findPresence, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { sameBytes } from '../wire/documents';
 import { type VerifiedDecision } from './decision';
 import { listOpenMeasures, listOpenPairs, type RoundTerms } from './pair-minimum';

@@ -1,7 +1,9 @@
-import { listRanges } from '@secagg/crypto/internal';
+import { listRanges } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type RoundConfig, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, findPresence, type SignedPairs } from '@secagg/schema/internal';
+import { findPresence } from '@secagg/schema/internal/layout/presence';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
 import { applyMinimums, getOpening } from './openings';
 import { listOpenPairs, planPairMinimum } from './pair-minimum';
 

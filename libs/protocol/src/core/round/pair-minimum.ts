@@ -5,23 +5,17 @@
  * User Contribution" (PETS 2020), also publish a partition only if a noisy count of its contributors passes a
  * threshold.
  */
-import { getSumExcess, type InputTerms } from '@secagg/crypto/internal';
+import { getSumExcess, type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
 import { planNoise } from '@secagg/dp-noise';
 import { type ClusterPolicy, type FieldSpec, type RoundConfig } from '@secagg/schema';
-import {
-  buildSignedFields,
-  countScoresToPublish,
-  findPresence,
-  fitMeasureCaps,
-  isWatchKey,
-  locateGatedMeasures,
-  type PairMinimum,
-  requestNorm,
-  type SignedLayout,
-  type SignedPairs,
-  THRESHOLD_DEVIATIONS,
-  toRecord,
-} from '@secagg/schema/internal';
+import { fitMeasureCaps } from '@secagg/schema/internal/layout/measure-counts';
+import { countScoresToPublish } from '@secagg/schema/internal/layout/noisy-values';
+import { findPresence, locateGatedMeasures, THRESHOLD_DEVIATIONS } from '@secagg/schema/internal/layout/presence';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PairMinimum, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { toRecord } from '@secagg/schema/internal/signal/measures';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { withPrivacyErrors } from './privacy';
 
 /** With this margin, exactly k routers open a pair as reliably as k - 1 routers leave it closed. */

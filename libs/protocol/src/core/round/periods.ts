@@ -3,7 +3,8 @@
  * participation reveals individual inputs across rounds (So et al., arXiv:2106.03328), so the minimum is high.
  */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { type Carried, findConflict, getModes } from '@secagg/schema/internal';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
+import { findConflict, getModes } from '@secagg/schema/internal/modes';
 import { type FleetView, listEligibleRouters } from '../fleet/fleet-view';
 import { createPolicyCheck } from './privacy';
 

@@ -1,12 +1,9 @@
 /** Derives a round's layout and sensitivity from its plan, before the noise and the word size are known. */
 import { type FieldSpec, type RoundLayout, SecaggError, type VectorShape } from '@secagg/schema';
-import {
-  createVectorLayout,
-  getVectorSensitivity,
-  layoutDimension,
-  type PrivacyUnit,
-  requestNorm,
-} from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { createVectorLayout, getVectorSensitivity } from '@secagg/schema/internal/layout/vector';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 
 export interface LayoutPlan {
   /** The catalogue of model–task pairs, sorted and without duplicates. Empty for a vector round. */

@@ -1,12 +1,11 @@
 /** The time that a router allows for preparing a contribution (docs/design/protocol.md, "The slot"). */
+import { type OwnLimits, type PairQuota } from '@secagg/schema/internal/layout/quotas';
 import {
   countPairs,
   findPairQuota,
-  type OwnLimits,
-  type PairQuota,
   type SignedPairs,
   WATCHED_PAIR_QUOTA,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/signed-pairs';
 
 /** These allowances are ten times the usual cost on an idle machine, so that a busy machine is still on time. */
 export const PREPARATION_MS = {

@@ -3,9 +3,13 @@
  * formulas are in libs/dp-noise.
  */
 import { DpNoiseError, rhoToEpsilon } from '@secagg/dp-noise';
-import { costOfRound, costOfSum, type Release, unitsToRho } from '@secagg/dp-noise/internal';
+import { costOfRound, costOfSum, type Release, unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
 import { type Epoch, type RoundConfig, SecaggError } from '@secagg/schema';
-import { DAY_MS, getVectorSensitivity, layoutDimension, type PrivacyUnit, requestNorm } from '@secagg/schema/internal';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { getVectorSensitivity } from '@secagg/schema/internal/layout/vector';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { amplify, getSampling } from '../../stored-rounds/sampled-charge';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';

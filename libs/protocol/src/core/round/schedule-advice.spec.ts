@@ -1,5 +1,5 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DAY_MS } from '@secagg/dp-noise/internal';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
 import { scheduleAdvice, type Schedule } from './schedule-advice';
 
 const delta = 1e-6;

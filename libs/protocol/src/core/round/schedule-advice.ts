@@ -1,7 +1,11 @@
 /** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/reference/rounds.md). */
 import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
-import { DAY_MS, evenUnits, fitSchedule, type PlannedRounds, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
-import { formatDuration, HOUR_MS, type PrivacyUnit } from '@secagg/schema/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { evenUnits, fitSchedule, type PlannedRounds, windowMs } from '@secagg/dp-noise/internal/ledger/allocation';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 
 export interface Schedule extends PlannedRounds {
   readonly budget: Budget;

@@ -1,14 +1,10 @@
 /** Applies and enforces the layout that a cluster's policy signs (docs/design/protocol.md, "Signed layouts"). */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import {
-  buildSampledFields,
-  buildSignedFields,
-  encodeCanonical,
-  isWatchKey,
-  listSignedKeys,
-  type PairMinimum,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
+import { listSignedKeys, type PairMinimum, sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
+import { buildSampledFields } from '@secagg/schema/internal/stored-rounds/sampled-fields';
 import { sameBytes } from '../wire/documents';
 import { checkModes } from './modes';
 import { type LayoutPlan } from './planned-layout';

@@ -1,5 +1,7 @@
 import { type RoundConfig } from '@secagg/schema';
-import { buildSignedFields, type Carried, createSignedLayout, DAY_MS } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { advanceSchedule, planCarried, type SpanSchedule } from './span-schedule';
 
 /** A Thursday, on which a week begins. */

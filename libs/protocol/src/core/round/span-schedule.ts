@@ -3,23 +3,18 @@
  * published sums, because its choices are public, and must not reveal a closed count.
  */
 import { type PartyId, type RoundConfig, type RoundNumber } from '@secagg/schema';
+import { carriesTotals, nameFields } from '@secagg/schema/internal/layout/fields';
+import { findPresence, type KeyedLayout, locateGatedMeasures } from '@secagg/schema/internal/layout/presence';
 import {
-  type Carried,
   type CarriedValue,
-  carriesTotals,
-  DAY_MS,
-  findPresence,
-  HOUR_MS,
   isValueClosed,
-  isWatchKey,
-  type KeyedLayout,
   listSpanStarts,
   listSpentValues,
-  locateGatedMeasures,
-  MAX_CARRIED_ROUNDS,
   MAX_CARRY_MS,
-  nameFields,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/spans';
+import { type Carried, MAX_CARRIED_ROUNDS } from '@secagg/schema/internal/messages/carried';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { getMeasureThreshold, getPresenceThreshold, readVariance, type RoundTerms } from './pair-minimum';
 
 const WEEK_MS = 7 * DAY_MS;

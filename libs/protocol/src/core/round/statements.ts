@@ -1,5 +1,5 @@
 import { type Bytes, type MemberIndex, type Message, type PartyId, SecaggError, type Signed } from '@secagg/schema';
-import { type QuarantineNotice, type Receipt } from '@secagg/schema/internal';
+import { type QuarantineNotice, type Receipt } from '@secagg/schema/internal/messages/round';
 import { ensure, openUnder, reject, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';

@@ -2,15 +2,11 @@
  * Verifies an announcement against the fleet documents and the epoch, and derives the round parameters that all roles
  * share (docs/design/protocol.md, "Announcement").
  */
-import {
-  domainHash,
-  type InputProofs,
-  type KeystreamSum,
-  type RouterPad,
-  suiteHasRoom,
-  type VectorCipher,
-  vectorCipher,
-} from '@secagg/crypto/internal';
+import { type RouterPad } from '@secagg/crypto/internal/pad/keystream';
+import { suiteHasRoom, vectorCipher } from '@secagg/crypto/internal/suites/suite';
+import { type KeystreamSum, type VectorCipher } from '@secagg/crypto/internal/suites/vector-cipher';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { type InputProofs } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import {
   type Bytes,
   type ClusterHash,
@@ -19,7 +15,9 @@ import {
   type RoundConfig,
   type Signed,
 } from '@secagg/schema';
-import { checkBytes, layoutDimension, roundConfigMessage, wordBitsFor } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { layoutDimension, wordBitsFor } from '@secagg/schema/internal/layout/layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { checkGroups } from '../../stored-rounds/groups/check-groups';
 import { ensure, openUnder, under } from '../checks/check';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';

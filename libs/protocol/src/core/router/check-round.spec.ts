@@ -1,5 +1,5 @@
 /** Tests how long the charge of a round without an outcome counts against a router's budget. */
-import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
 import { plan, quietFleet, Scenario } from '../../../test/support/scenario';
 import { worstCaseUnits } from '../round/privacy';
 

@@ -3,7 +3,7 @@
  * (docs/design/protocol.md, "Announcement").
  */
 import { type LedgerEvent } from '@secagg/dp-noise';
-import { decideCharge } from '@secagg/dp-noise/internal';
+import { decideCharge } from '@secagg/dp-noise/internal/ledger/decide';
 import {
   type Bytes,
   type ClusterHash,
@@ -14,13 +14,9 @@ import {
   type Signed,
   type Transcript,
 } from '@secagg/schema';
-import {
-  quarantineMessage,
-  type QuarantineNotice,
-  roundConfigMessage,
-  signedMessage,
-  unlessRefused,
-} from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { quarantineMessage, type QuarantineNotice, roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { evidenceOfTwo } from '../../accountability/evidence/verify-evidence';
 import {
   checkEpochSeen,

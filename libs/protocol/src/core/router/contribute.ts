@@ -3,7 +3,8 @@
  * (docs/design/protocol.md, "Contribution").
  */
 import { sealingSuite, wipe } from '@secagg/crypto';
-import { boxPlaintext, commitmentList, drawSeeds, type Forgery, type Seeds } from '@secagg/crypto/internal';
+import { boxPlaintext, commitmentList, drawSeeds, type Seeds } from '@secagg/crypto/internal/replication/seeds';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { addNoise, clipToL2Ball, DpNoiseError } from '@secagg/dp-noise';
 import {
   type Bytes,
@@ -16,7 +17,12 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { contributionMessage, headerMessage, receiptMessage, type SealedBox } from '@secagg/schema/internal';
+import {
+  contributionMessage,
+  headerMessage,
+  receiptMessage,
+  type SealedBox,
+} from '@secagg/schema/internal/messages/round';
 import { ownKey } from '../fleet/fleet-view';
 import { type Step } from '../role';
 import { withNoise, withPrivacyErrors } from '../round/privacy';

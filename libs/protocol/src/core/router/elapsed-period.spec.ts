@@ -1,5 +1,7 @@
 /** Tests a router against a coordinator that uses a clock tolerance of a day to shorten periods of 100 s. */
-import { createSignedLayout, DAY_MS, decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { now, quietFleet, Scenario } from '../../../test/support/scenario';
 import { checkOf } from '../checks/check';
 import { findPeriodEnd } from './elapsed-period';

@@ -5,10 +5,10 @@
  * Costs add up as in the ledger's zCDP filter (Feldman and Zrnic, "Individual Privacy Accounting via a Renyi Filter",
  * 2021). The filter cannot reject a cost that has already been incurred, so the charge may exceed the budget.
  */
-import { identityPublicKey } from '@secagg/crypto/internal';
-import { addPastRound } from '@secagg/dp-noise/internal';
+import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { addPastRound } from '@secagg/dp-noise/internal/ledger/state';
 import { type RoundConfig } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { ownKey } from '../fleet/fleet-view';
 import { type OpenedRound } from '../result/audited-round';
 import { chargeEndMs, withNoise } from '../round/privacy';

@@ -1,6 +1,6 @@
 /** A router's mark is the earliest start of a period that it accepts (docs/design/protocol.md, "Periods"). */
 import { type RoundConfig } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { ensure } from '../checks/check';
 import { type Participation, type RouterState } from './state';
 

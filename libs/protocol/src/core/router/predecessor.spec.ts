@@ -1,14 +1,9 @@
 /** Compares the bound with real ledgers that a coordinator fills as fast, and settles as late, as routers allow. */
 import { type Budget, epsilonToRho, type LedgerState, rhoToBudgetUnits } from '@secagg/dp-noise';
-import {
-  applyLedgerEvent,
-  assumeSpent,
-  decideCharge,
-  decideRelease,
-  emptyLedger,
-  ledgerBalance,
-} from '@secagg/dp-noise/internal';
-import { type Predecessor, type SpendingTerms } from '@secagg/schema/internal';
+import { decideCharge, decideRelease } from '@secagg/dp-noise/internal/ledger/decide';
+import { applyLedgerEvent, assumeSpent, emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
+import { ledgerBalance } from '@secagg/dp-noise/internal/ledger/window';
+import { type Predecessor, type SpendingTerms } from '@secagg/schema/internal/messages/predecessor';
 import * as fc from 'fast-check';
 import { chargeEndMs } from '../round/privacy';
 import { boundPredecessor } from './predecessor';

@@ -3,7 +3,8 @@
  * bound. Costs add up as in the ledger's zCDP filter (Feldman and Zrnic, "Individual Privacy Accounting via a Renyi
  * Filter", 2021), which remains valid if a cost is overstated.
  */
-import { DAY_MS, type Predecessor, type SpendingTerms } from '@secagg/schema/internal';
+import { type Predecessor, type SpendingTerms } from '@secagg/schema/internal/messages/predecessor';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { chargeEndMs } from '../round/privacy';
 
 /** Older charges move forward to the first of these days, which limits the ledger's size. */

@@ -1,8 +1,10 @@
 /** A router's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { type LedgerEvent } from '@secagg/dp-noise';
-import { applyLedgerEvent, assumeSpent } from '@secagg/dp-noise/internal';
+import { applyLedgerEvent, assumeSpent } from '@secagg/dp-noise/internal/ledger/state';
 import { type EpochCertificate } from '@secagg/schema';
-import { checkBytes, epochMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';
 import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type StoredLedger } from '../round/budget';

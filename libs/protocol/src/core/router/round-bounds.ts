@@ -3,7 +3,7 @@
  * "Checks by a router"). Only routers apply them, because stored transcripts of earlier releases may exceed them.
  */
 import { type ClusterPolicy } from '@secagg/schema';
-import { isWatchKey, MAX_WATCH_KEYS } from '@secagg/schema/internal';
+import { isWatchKey, MAX_WATCH_KEYS } from '@secagg/schema/internal/signal/watch-keys';
 import { type FleetView, listEligibleRouters } from '../fleet/fleet-view';
 import { createPolicyCheck } from '../round/privacy';
 import { type VerifiedRound } from '../round/verified-round';

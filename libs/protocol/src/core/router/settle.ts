@@ -2,7 +2,7 @@
  * Settles a router's participation in a round, and its charge (docs/design/protocol.md, "Publishing and auditing",
  * "Attested outcome" and "Deciding").
  */
-import { decideCorrection, decideRelease } from '@secagg/dp-noise/internal';
+import { decideCorrection, decideRelease } from '@secagg/dp-noise/internal/ledger/decide';
 import {
   type AttestedOutcome,
   type Bytes,
@@ -11,7 +11,8 @@ import {
   SecaggError,
   type Transcript,
 } from '@secagg/schema';
-import { DAY_MS, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { verifyAttestedOutcome } from '../../accountability/proofs/attested-outcome';
 import { type DecidedRound, verifyDecidedRound } from '../../accountability/proofs/decision-proof';
 import { type VerifiedInclusion } from '../../accountability/proofs/inclusion-proof';

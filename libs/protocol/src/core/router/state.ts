@@ -6,7 +6,7 @@
  * before anything is sent (docs/design/protocol.md, "Contribution" and "Privacy cost and ledger").
  */
 import { type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
-import { emptyLedger } from '@secagg/dp-noise/internal';
+import { emptyLedger } from '@secagg/dp-noise/internal/ledger/state';
 import { type Bytes, type EpochCertificate, type Signed } from '@secagg/schema';
 import { type ExtendedReach, type ReachExtended } from '../epoch/verified-epoch';
 import { type FleetView } from '../fleet/fleet-view';

@@ -1,7 +1,11 @@
 /** The size of contributions with proofs, and the number of them that a transcript can store. */
-import { InputProofs, type InputTerms, pieces, type ProofCommittee, verifiedWordBits } from '@secagg/crypto/internal';
+import { pieces } from '@secagg/crypto/internal/replication/committee';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { InputProofs, type ProofCommittee } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { SecaggError } from '@secagg/schema';
-import { buildSignedFields, requestNorm, type SignedLayout } from '@secagg/schema/internal';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 /** The share of the 1 GB limit on a stored transcript that ciphertexts and their headers may use. */
 export const MAX_CONTRIBUTIONS_BYTES = 800_000_000;

@@ -5,14 +5,13 @@
  * between members, and evidence needs no honest majority. If members reported the shares instead, every voter would
  * need all ciphertexts.
  */
+import { boxPlaintext, type Seeds } from '@secagg/crypto/internal/replication/seeds';
+import { lengthPrefixed } from '@secagg/crypto/internal/transcript/hashing';
 import {
-  boxPlaintext,
   type ContributionContext,
   type InputProofs,
-  lengthPrefixed,
   proofBinding,
-  type Seeds,
-} from '@secagg/crypto/internal';
+} from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { addNoise } from '@secagg/dp-noise';
 import {
   type Bytes,

@@ -9,18 +9,14 @@
  * This directory connects the proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not
  * depend on it.
  */
-import {
-  findTermsProblem,
-  getPairTruncationProbability,
-  InputProofs,
-  type InputTerms,
-  offsetBounds,
-  type ProofCommittee,
-  TRUNCATION_PROBABILITY,
-  verifiedWordBits,
-} from '@secagg/crypto/internal';
+import { offsetBounds, TRUNCATION_PROBABILITY } from '@secagg/crypto/internal/stored-rounds/router-bounds';
+import { type InputTerms } from '@secagg/crypto/internal/verified-inputs/bounds';
+import { getPairTruncationProbability } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
+import { InputProofs, type ProofCommittee } from '@secagg/crypto/internal/verified-inputs/proof-system';
+import { findTermsProblem, verifiedWordBits } from '@secagg/crypto/internal/verified-inputs/terms';
 import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
-import { describeConflict, getModes, listConflicts, type Mode, type PrivacyUnit } from '@secagg/schema/internal';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
+import { describeConflict, getModes, listConflicts, type Mode } from '@secagg/schema/internal/modes';
 import { listRouterLimitChecks } from '../../stored-rounds/router-limits';
 import { ensure } from '../checks/check';
 import { checkModes } from '../round/modes';

@@ -3,14 +3,9 @@
  * (docs/design/protocol.md, "Contribution", "Answering" and "Attested outcome").
  */
 import { wipe } from '@secagg/crypto';
-import {
-  type CommitmentContext,
-  domainHash,
-  domainMessage,
-  openBoxPlaintext,
-  padContext,
-  type RouterPad,
-} from '@secagg/crypto/internal';
+import { padContext, type RouterPad } from '@secagg/crypto/internal/pad/keystream';
+import { type CommitmentContext, openBoxPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { domainHash, domainMessage } from '@secagg/crypto/internal/transcript/hashing';
 import {
   type Bytes,
   type MemberIndex,
@@ -21,7 +16,8 @@ import {
   type Transcript,
   type VoteBody,
 } from '@secagg/schema';
-import { type SealedBox, unlessRefused } from '@secagg/schema/internal';
+import { type SealedBox } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 
 /** The values that identify a round: its configuration and its committee. */

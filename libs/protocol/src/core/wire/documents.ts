@@ -1,7 +1,7 @@
 /** Signs and verifies documents, each under the signature domain of its type and fleet. */
 import { signMessage, verifyMessage } from '@secagg/crypto';
 import { type Bytes, type Message, type PartyId, SecaggError, type Signed } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes } from '@secagg/schema/internal/bytes';
 
 export function signDocument<T>(message: Message<T>, fleet: string, body: T, secretKey: Bytes): Signed {
   checkBytes('secretKey', secretKey);

@@ -1,7 +1,8 @@
 /** Attributes a failed check to a part of the transcript, so that the user knows which file to inspect. */
-import { type WordSum } from '@secagg/crypto/internal';
+import { type WordSum } from '@secagg/crypto/internal/pad/words';
 import { type Bytes, type Message, SecaggError, type Signed, type Transcript } from '@secagg/schema';
-import { policyMessage, rosterMessage, unlessRefused } from '@secagg/schema/internal';
+import { policyMessage, rosterMessage } from '@secagg/schema/internal/messages/fleet';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { ensure } from '../checks/check';
 import { isSignedBy, sameBytes } from './documents';
 

@@ -1,8 +1,8 @@
 /** The privacy unit and its budget (docs/reference/rounds.md). Each node limits these terms with its own settings. */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal/accountant/default-delta';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { type PrivacyUnit } from '@secagg/schema/internal/messages/fields';
 import { type Draft } from '../draft';
 import { type Term } from '../term';
 import { countNoun, formatRhoLimit, requestConsent } from '../wording';

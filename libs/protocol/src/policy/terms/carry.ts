@@ -1,6 +1,9 @@
 /** Lets a later round try again what stayed encrypted (docs/reference/fleet.md, "Carried totals"). */
 import { type ClusterPolicy } from '@secagg/schema';
-import { buildSignedFields, DAY_MS, getFirstAttemptShare, MAX_CARRY_MS } from '@secagg/schema/internal';
+import { getFirstAttemptShare } from '@secagg/schema/internal/layout/request-norm';
+import { buildSignedFields } from '@secagg/schema/internal/layout/signed-layout';
+import { MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { type Draft, type SignedCluster } from '../draft';
 import { type Consent, type Member, relyOn, type Term } from '../term';

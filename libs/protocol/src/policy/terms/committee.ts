@@ -1,6 +1,7 @@
 /** The committee that decrypts the sums (docs/reference/fleet.md, "Defaults for named nodes"). */
 import { type PartyId } from '@secagg/schema';
-import { HOUR_MS, maxCommittee } from '@secagg/schema/internal';
+import { maxCommittee } from '@secagg/schema/internal/messages/fields';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { ASSUMED_ROUTERS, recommendCommittee } from '../../core/fleet/recommended-terms';
 import { type Draft } from '../draft';

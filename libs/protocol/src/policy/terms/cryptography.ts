@@ -1,5 +1,5 @@
 /** The suites with which routers mask their totals, and with which they seal the masks' secrets. */
-import { getModes } from '@secagg/schema/internal';
+import { getModes } from '@secagg/schema/internal/modes';
 import * as z from 'zod';
 import { type PolicyTerms } from '../../core/fleet/authority';
 import { explainConflict } from '../conflicts';

@@ -1,5 +1,5 @@
 /** How long signed documents are valid (docs/reference/fleet.md, "Keeping documents fresh"). */
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type Term } from '../term';
 import { relyOnLimit } from '../wording';
 

@@ -1,6 +1,6 @@
 /** The kind of data that routers report, and the bounds of precomputed signals (docs/reference/measures.md). */
 import { type ClusterPolicy } from '@secagg/schema';
-import { getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
+import { getSignedBounds, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import * as z from 'zod';
 import { type Draft } from '../draft';
 import { type Optional, relyOn, type Term } from '../term';

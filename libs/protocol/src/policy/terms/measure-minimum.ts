@@ -3,7 +3,7 @@
  * it has no option. The caps are derived with that of the pairs, in pair-minimum.ts.
  */
 import { type ClusterPolicy } from '@secagg/schema';
-import { describeMeasureMinimum } from '@secagg/schema/internal';
+import { describeMeasureMinimum } from '@secagg/schema/internal/layout/displayed-values';
 import * as z from 'zod';
 import { relyOn, type Term } from '../term';
 

@@ -1,6 +1,7 @@
 /** The measures that rounds collect (docs/reference/measures.md). */
 import { type ClusterPolicy } from '@secagg/schema';
-import { DEFAULT_MEASURES, findMeasuresProblem, getSignedBounds, SIGNED_MEASURES } from '@secagg/schema/internal';
+import { findMeasuresProblem, getSignedBounds } from '@secagg/schema/internal/layout/signed-layout';
+import { DEFAULT_MEASURES, SIGNED_MEASURES } from '@secagg/schema/internal/signal/measures';
 import * as z from 'zod';
 import { type Draft } from '../draft';
 import { relyOn, type Term } from '../term';

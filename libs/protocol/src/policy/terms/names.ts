@@ -1,6 +1,7 @@
 /** The models and tasks whose combinations are a cluster's signed pairs. */
 import { type ClusterPolicy } from '@secagg/schema';
-import { DEFAULT_TASKS, GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
 import { type Term } from '../term';
 
 /**

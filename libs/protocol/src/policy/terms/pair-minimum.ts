@@ -7,7 +7,8 @@
  * routers reach it only if T is large compared with the noise, so T must be derived again whenever the noise changes.
  */
 import { type ClusterPolicy } from '@secagg/schema';
-import { describePairMinimum, MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR } from '@secagg/schema/internal';
+import { describePairMinimum } from '@secagg/schema/internal/layout/displayed-values';
+import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
 import * as z from 'zod';
 import { type ExpectedRound, type PlannedMinimum, planPairMinimum } from '../../core/round/pair-minimum';
 import { type Draft, type SignedCluster } from '../draft';

@@ -1,6 +1,8 @@
 /** Periods make every sum cover the same span of time (docs/reference/rounds.md, "Periods"). No option removes them. */
 import { type ClusterPolicy } from '@secagg/schema';
-import { DAY_MS, DEFAULT_ROUND_PLAN, formatDuration, HOUR_MS } from '@secagg/schema/internal';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as z from 'zod';
 import { describeMissingPeriods } from '../../core/round/periods';
 import { relyOn, type Term } from '../term';

@@ -1,17 +1,11 @@
 /** Quotas give each model–task pair its own part of a node's store (docs/reference/fleet.md, "Quotas"). */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { roundUpCost, unitsToRho } from '@secagg/dp-noise/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { roundUpCost } from '@secagg/dp-noise/internal/round-up';
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  countListedPairs,
-  findHighestLimit,
-  fitsQuotas,
-  getLimitFactor,
-  MAX_CHANGED_FACTOR,
-  MAX_STORED_REQUESTS,
-  MIN_QUOTA,
-  ROWS_PER_NODE,
-} from '@secagg/schema/internal';
+import { getLimitFactor, MAX_CHANGED_FACTOR } from '@secagg/schema/internal/layout/limit-factor';
+import { findHighestLimit, fitsQuotas, MAX_STORED_REQUESTS, MIN_QUOTA } from '@secagg/schema/internal/layout/quotas';
+import { countListedPairs, ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
 import * as z from 'zod';
 import { clusterBudget } from '../../core/round/budget';
 import { type Consent, type Member, relyOn, type Term } from '../term';

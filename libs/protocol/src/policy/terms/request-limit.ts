@@ -6,7 +6,7 @@ import {
   MAX_REQUESTS_PER_PAIR,
   REQUESTS_PER_PAIR,
   type SignedPairs,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/signed-pairs';
 import { type Draft } from '../draft';
 import { type Term } from '../term';
 import { relyOnLimit } from '../wording';

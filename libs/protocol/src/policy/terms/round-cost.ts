@@ -1,5 +1,5 @@
 /** The most that one round may cost, which sets its least noise. Each node limits these terms with its own settings. */
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { type Term } from '../term';
 import { formatRhoLimit, formatRoundEpsilon, requestConsent, stateBriefly } from '../wording';
 import { toUnits } from './budget';

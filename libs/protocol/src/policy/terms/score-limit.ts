@@ -1,6 +1,8 @@
 /** The limit on the scores that a router counts for one pair (docs/reference/fleet.md, "The limit on scores"). */
 import { type ClusterPolicy } from '@secagg/schema';
-import { buildSignedFields, countsScoredRequests, MAX_SCORES_PER_PAIR, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { MAX_SCORES_PER_PAIR } from '@secagg/schema/internal/layout/fields';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { buildSignedFields, countsScoredRequests } from '@secagg/schema/internal/layout/signed-layout';
 import { countNeededScores, type ExpectedRound, planPairVariance } from '../../core/round/pair-minimum';
 import { type Draft, type SignedCluster } from '../draft';
 import { type Consent, type Member, type Term } from '../term';

@@ -1,5 +1,7 @@
 import { type ClusterHash, type RewardSignal, type RoundConfig } from '@secagg/schema';
-import { defaultFields, encodeSignal, requiredWordBits } from '@secagg/schema/internal';
+import { encodeSignal } from '@secagg/schema/internal/layout/encode';
+import { requiredWordBits } from '@secagg/schema/internal/layout/layout';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { combineGroups, type RobustCombination } from './combine';
 import { examineGroups } from './examine';

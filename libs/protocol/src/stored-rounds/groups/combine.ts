@@ -10,7 +10,10 @@ import {
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { EntryBuilder, getDenominator, normalDensity, SIGNAL_MEASURES, normalQuantile } from '@secagg/schema/internal';
+import { EntryBuilder } from '@secagg/schema/internal/layout/decode';
+import { getDenominator } from '@secagg/schema/internal/layout/fields';
+import { normalDensity, normalQuantile } from '@secagg/schema/internal/normal-quantile';
+import { SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type ExaminedGroups } from './examine';
 import { type Fit, fitAll } from './fit';
 import { type GroupStatistic } from './group-statistics';

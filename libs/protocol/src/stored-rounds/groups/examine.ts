@@ -1,6 +1,7 @@
 /** Recomputes the scores of the groups in a stored round, which are part of its published result. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
-import { clamp, computeBonferroniLimit } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { computeBonferroniLimit } from '@secagg/schema/internal/normal-quantile';
 import { type GroupStatistic, groupStatistics } from './group-statistics';
 import { type GroupSums, type Implausibility, implausibility } from '../../accountability/plausibility';
 import { computeExcessDegrees, chiSquaredQuantile, fitAll, median, normalEquivalent, standardised } from './fit';

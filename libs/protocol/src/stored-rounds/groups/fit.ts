@@ -1,6 +1,7 @@
 /** Estimates the centre and spread of each statistic over the trusted groups. */
 import { type Measure } from '@secagg/schema';
-import { BOUNDED_MEASURES, normalQuantile } from '@secagg/schema/internal';
+import { normalQuantile } from '@secagg/schema/internal/normal-quantile';
+import { BOUNDED_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type GroupEntry, type GroupStatistic } from './group-statistics';
 import { append } from '../../core/collections';
 

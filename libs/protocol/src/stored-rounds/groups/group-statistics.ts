@@ -1,6 +1,7 @@
 /** Computes the statistics that are compared between groups: means, and counts per participant. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
-import { decodeSums, isPlaceholder, SIGNAL_MEASURES } from '@secagg/schema/internal';
+import { decodeSums, isPlaceholder } from '@secagg/schema/internal/layout/decode';
+import { SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from '../../accountability/plausibility';
 

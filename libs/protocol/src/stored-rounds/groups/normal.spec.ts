@@ -1,4 +1,4 @@
-import { normalDensity, normalQuantile } from '@secagg/schema/internal';
+import { normalDensity, normalQuantile } from '@secagg/schema/internal/normal-quantile';
 import { chiSquaredQuantile, normalEquivalent } from './fit';
 
 /** Integrates with Simpson's rule. */

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { normalQuantile } from '@secagg/schema/internal';
+import { normalQuantile } from '@secagg/schema/internal/normal-quantile';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { median } from './fit';
 import { trimmedMean, trimmingCost, computeTrim } from './combine';

@@ -27,32 +27,33 @@ import {
   type Vote,
   type Work,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal/bytes';
+import { clusterCatalogueSchema } from '@secagg/schema/internal/cluster-catalogue';
+import { epochCertificateMessage, epochSignatureMessage } from '@secagg/schema/internal/messages/epoch';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { enrolmentRequestMessage, fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { operatorRequestMessage } from '@secagg/schema/internal/messages/operator';
+import { progressProofMessage } from '@secagg/schema/internal/messages/progress-proof';
 import {
   answerBodyMessage,
-  attestedOutcomeMessage,
-  checkBytes,
-  clusterCatalogueSchema,
-  decisionProofMessage,
-  enrolmentRequestMessage,
-  epochCertificateMessage,
-  epochSignatureMessage,
-  evidenceMessage,
-  fleetDocumentsMessage,
-  freshnessProofMessage,
-  inclusionProofMessage,
   memberViewsMessage,
-  openRoundMessage,
-  operatorRequestMessage,
-  CARRIED_HEADER,
-  formatRoundList,
-  PERIOD_WAIT_HEADER,
-  progressProofMessage,
   roundConfigMessage,
-  roundStatusMessage,
-  signedMessage,
   voteMessage,
+} from '@secagg/schema/internal/messages/round';
+import { CARRIED_HEADER, formatRoundList } from '@secagg/schema/internal/messages/round-list';
+import {
+  attestedOutcomeMessage,
+  decisionProofMessage,
+  inclusionProofMessage,
+} from '@secagg/schema/internal/messages/transcript';
+import {
+  openRoundMessage,
+  PERIOD_WAIT_HEADER,
+  roundStatusMessage,
   workMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/work';
 import { CALL_OPTIONS, checkCall, pickCallOptions } from '../http/options';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';

@@ -1,5 +1,5 @@
 import { SecaggError, type Signed } from '@secagg/schema';
-import { signedMessage } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import { backoffDelay, defaultBackoff, pause, waitAfter } from '../http/backoff';
 import { CALL_OPTIONS, checkCall } from '../http/options';
 import { cbor } from '../http/service-client';

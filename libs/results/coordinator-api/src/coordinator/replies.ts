@@ -1,6 +1,7 @@
 /** Schemas of the coordinator's JSON responses. They stay in one file because they are one list, without logic. */
 import { type Mean } from '@secagg/schema';
-import { clusterHash, type SIGNAL_MEASURES } from '@secagg/schema/internal';
+import { clusterHash } from '@secagg/schema/internal/messages/fields';
+import { type SIGNAL_MEASURES } from '@secagg/schema/internal/signal/measures';
 import * as z from 'zod';
 import { documentsStatusSchema, dueSchema, samplingSchema, regressionStatusSchema } from '../shared-status';
 

@@ -1,5 +1,5 @@
 import { type Bytes, type Transcript, transcriptMessage } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 
 /** `structuredClone` is unsuitable, because it copies the whole buffer behind a view. */
 const copy = <T>(value: T): T => decodeCanonical(encodeCanonical(value)) as T;

@@ -4,13 +4,9 @@
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { SecaggError } from '@secagg/schema';
-import {
-  type CarriedValue,
-  type DisplayedQuantity,
-  QUANTITIES,
-  QUANTITY_BY_NAME,
-  selectPoolable,
-} from '@secagg/schema/internal';
+import { selectPoolable } from '@secagg/schema/internal/layout/pool-rounds';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
+import { type DisplayedQuantity, QUANTITIES, QUANTITY_BY_NAME } from '@secagg/schema/internal/signal/quantities';
 import {
   decodePair,
   type HistorySource,

@@ -1,22 +1,18 @@
 /** Extracts one model–task pair from a round, and decodes it from one round or several, as the table of models does. */
 import { type DecodedSums } from '@secagg/schema';
+import { type DisplayedValue, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { omitsFailedLatencies } from '@secagg/schema/internal/layout/fields';
 import {
   addRounds,
-  type CarriedValue,
-  computeTotalErrors,
   decodeTotals,
-  type DisplayedQuantity,
-  type DisplayedValue,
-  isClosed,
-  isValueClosed,
-  listCarriedRounds,
-  omitsFailedLatencies,
   type PoolableRound,
-  presentResult,
-  QUANTITY_NAMES,
-  readDisplayedValue,
   selectPoolable,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/pool-rounds';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { type CarriedValue, isValueClosed, listCarriedRounds } from '@secagg/schema/internal/layout/spans';
+import { computeTotalErrors } from '@secagg/schema/internal/layout/total-errors';
+import { type DisplayedQuantity, QUANTITY_NAMES } from '@secagg/schema/internal/signal/quantities';
 import { buildHeader } from '../serve-signal';
 import { type Timed } from './time-groups';
 

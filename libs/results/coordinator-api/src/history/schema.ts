@@ -1,5 +1,6 @@
 /** The history of one model–task pair, as served by both the coordinator and the node. */
-import { memberHistorySchema, QUANTITY_NAMES } from '@secagg/schema/internal';
+import { memberHistorySchema } from '@secagg/schema/internal/regression-report';
+import { QUANTITY_NAMES } from '@secagg/schema/internal/signal/quantities';
 import * as z from 'zod';
 
 const time = z.iso.datetime();

@@ -1,5 +1,6 @@
 /** Divides a history's rounds into single rounds, days or weeks, and finds the pauses between them. */
-import { DAY_MS, MAX_POOLED_ROUNDS, MINUTE_MS } from '@secagg/schema/internal';
+import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal/layout/pool-rounds';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type MeasureHistory } from './schema';
 
 export type Step = MeasureHistory['step'];

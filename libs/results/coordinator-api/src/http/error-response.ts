@@ -1,6 +1,6 @@
 /** Converts error responses, from a service or from a proxy in front of it, to coded errors. */
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { problems } from '@secagg/schema/internal';
+import { problems } from '@secagg/schema/internal/problems';
 import { PROXY_CREDENTIALS_ADVICE } from '../connection/proxy';
 import { CONNECTION_LIMIT_ADVICE } from './connection-limit';
 

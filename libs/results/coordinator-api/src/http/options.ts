@@ -1,5 +1,6 @@
 /** The options of the clients and of their calls, and the checks for unknown keys. */
-import { checkAbortSignal, checkOptions, createTypeError, type OptionList } from '@secagg/schema/internal';
+import { checkAbortSignal, createTypeError } from '@secagg/schema/internal/bytes';
+import { checkOptions, type OptionList } from '@secagg/schema/internal/options';
 import { type Backoff } from './backoff';
 
 export interface TransportOptions {

@@ -1,6 +1,6 @@
 /** Signs reads with the service's time, so that a wrong local clock cannot lock a client out. */
 import { SecaggError } from '@secagg/schema';
-import { isReadDenied, READ_HEADER } from '@secagg/schema/internal';
+import { isReadDenied, READ_HEADER } from '@secagg/schema/internal/messages/read-proof';
 
 /** Ensures that a corrected time remains a valid timestamp. */
 const LATEST_MS = Date.UTC(9000, 0);

@@ -1,5 +1,7 @@
 import { type FreshnessProof, type Message, SecaggError, type Signed } from '@secagg/schema';
-import { checkObject, fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema/internal';
+import { checkObject } from '@secagg/schema/internal/bytes';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import type * as z from 'zod';
 import { CALL_OPTIONS, checkCall } from './options';
 import { type CallOptions, type Reply, type Request, Transport, type TransportOptions } from './transport';

@@ -1,6 +1,8 @@
 /** Typed client for the API of a parent, the service that adds up the sums of cohorts. It does not verify responses. */
 import { type CohortRound, type Signed } from '@secagg/schema';
-import { checkObject, cohortRoundMessage, signedMessage, totalMessage } from '@secagg/schema/internal';
+import { checkObject } from '@secagg/schema/internal/bytes';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { cohortRoundMessage, totalMessage } from '@secagg/schema/internal/messages/total';
 import * as z from 'zod';
 import { checkCall } from '../http/options';
 import { ServiceClient } from '../http/service-client';

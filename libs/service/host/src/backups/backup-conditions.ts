@@ -1,6 +1,6 @@
 /** Declares the conditions of the daily backups, which a coordinator and `secagg doctor` report. */
-import { defineCondition } from '@secagg/conditions';
-import { type BackupReason } from '@secagg/schema/internal';
+import { defineCondition } from '@secagg/conditions/condition';
+import { type BackupReason } from '@secagg/schema/internal/backup-reasons';
 import { BACKUP_DIRECTORY } from './backup-timer';
 
 const REMEDIES = {

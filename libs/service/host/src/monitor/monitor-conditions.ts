@@ -1,5 +1,5 @@
 /** Declares the condition of a scraper that lacks the monitor token, which a coordinator and a node report. */
-import { type Actor, defineCondition } from '@secagg/conditions';
+import { type Actor, defineCondition } from '@secagg/conditions/condition';
 
 /** A client without the token must not be able to make the service look unhealthy, or to choose the text. */
 export const scrapeRejected = defineCondition<{ owner: Actor; advice: string }>({

@@ -1,5 +1,5 @@
 /** Remembers the latest rejected request for `/metrics`, so that the status can explain how to restore a scraper. */
-import { type Actor, type Condition } from '@secagg/conditions';
+import { type Actor, type Condition } from '@secagg/conditions/condition';
 import { scrapeRejected } from './monitor-conditions';
 import { adviseOnScrapes, type MonitorSettings } from './monitor-token';
 

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { withoutNulls } from '@secagg/schema/internal';
+import { withoutNulls } from '@secagg/schema/internal/input';
 import type * as z from 'zod';
 import { exitCodes, HostFault, describeFileError } from '../faults';
 import { readLimitedFile } from '../limited-read';

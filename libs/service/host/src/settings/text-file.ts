@@ -2,7 +2,7 @@
  * The strict reader for files that a person edits. Content that could be misread is rejected with its position.
  * The caller puts the file name in front of each error message. Messages never include a value, which may be a secret.
  */
-import { createTextDecoder } from '@secagg/schema/internal';
+import { createTextDecoder } from '@secagg/schema/internal/text-encoding';
 import { type JSONVisitor, visit } from 'jsonc-parser';
 import { InvalidValueError } from './text-value';
 

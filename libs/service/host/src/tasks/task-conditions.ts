@@ -1,6 +1,6 @@
 /** Declares the condition of a background task that keeps failing. */
-import { type Actor, defineCondition } from '@secagg/conditions';
-import { formatDuration } from '@secagg/schema/internal';
+import { type Actor, defineCondition } from '@secagg/conditions/condition';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 
 /** Describes a periodic or retried task to the owner of its service. */
 export interface Task {

@@ -1,5 +1,5 @@
 /** Tracks the outcomes of a service's background tasks, and determines which of them keep failing. */
-import { type Actor, type Condition } from '@secagg/conditions';
+import { type Actor, type Condition } from '@secagg/conditions/condition';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { getErrorMessage } from '../faults';

@@ -1,6 +1,6 @@
 /** Declares the conditions of the coordinator's TLS certificate, which the services and the commands all report. */
-import { defineCondition } from '@secagg/conditions';
-import { formatDuration } from '@secagg/schema/internal';
+import { defineCondition } from '@secagg/conditions/condition';
+import { formatDuration } from '@secagg/schema/internal/format-duration';
 import { settingName } from '../settings/setting';
 
 interface Ending {

@@ -1,6 +1,6 @@
 /** Decides when to warn about a TLS certificate. The alert SecaggTlsEndsSoon applies the same rule to the metrics. */
 import { X509Certificate } from 'node:crypto';
-import { type Condition } from '@secagg/conditions';
+import { type Condition } from '@secagg/conditions/condition';
 import { buildPath, type CertificatePath, listDefaultAuthorities, parseCertificates } from './certificate-path';
 import { tlsCaEnds, tlsCertificateEnds } from './tls-conditions';
 

@@ -2,7 +2,10 @@
 import { closeSync, existsSync, openSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type DatabaseSync, type SQLOutputValue, type StatementSync } from 'node:sqlite';
-import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
+import { syncPath } from '@secagg/host/disk';
+import { failpoint } from '@secagg/host/failpoint';
+import { exitCodes, toHostFault, HostFault } from '@secagg/host/faults';
+import { ensurePrivateDatabase } from '@secagg/host/key-file';
 import { SecaggError } from '@secagg/schema';
 import { openSqlite } from './connection';
 import { DatabaseLocked, isLockConflict, LOCK_TIMEOUT_MS, whenUnlocked } from './locks';

@@ -1,6 +1,6 @@
 /** Handles the conflicts with another process that has locked a database. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { exitCodes, toHostFault } from '@secagg/host';
+import { exitCodes, toHostFault } from '@secagg/host/faults';
 import { SecaggError } from '@secagg/schema';
 
 /** The polling interval and the timeout for a locked database. */

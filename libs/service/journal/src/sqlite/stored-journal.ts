@@ -1,6 +1,6 @@
-import { failpoint } from '@secagg/host';
+import { failpoint } from '@secagg/host/failpoint';
 import { SecaggError } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { Journal, type Role } from '../journal';
 import { type Database } from './database';
 

@@ -1,16 +1,9 @@
 /** A gateway whose operator follows the recommendations of the product's `Advisor` within an hour. */
-import {
-  Advisor,
-  checkJudge,
-  computeCost,
-  DEFAULT_LIMITS,
-  DEFAULT_RULES,
-  isJudgeRejected,
-  type Price,
-  type Test,
-  TESTED_SHARE,
-} from '@secagg/comparison';
-import { DAY_MS } from '@secagg/schema/internal';
+import { Advisor, type Test, TESTED_SHARE } from '@secagg/comparison/advisor';
+import { DEFAULT_LIMITS } from '@secagg/comparison/budget';
+import { checkJudge, DEFAULT_RULES, isJudgeRejected } from '@secagg/comparison/evaluation';
+import { computeCost, type Price } from '@secagg/comparison/prices';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Prompt, type StudyModel } from '../quality/workload';
 import { type Uniform } from '@secagg/test-support/random';
 import { getMean, sum } from '../statistics';

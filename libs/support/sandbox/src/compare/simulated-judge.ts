@@ -1,5 +1,6 @@
 /** An imperfect judge, which decides from whether each answer is correct. */
-import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparison';
+import { combineVerdicts, type Preference } from '@secagg/comparison/judge';
+import { type Outcome } from '@secagg/comparison/tally';
 import { type Uniform } from '@secagg/test-support/random';
 
 export interface SimulatedJudge {

@@ -1,6 +1,6 @@
 /** The models and prompts that a routing study replays. */
 import { type ParsedRequest, routeRequestSchema } from '@secagg/routing';
-import { type Preference, type Price } from '@secagg/routing/internal';
+import { type Preference, type Price } from '@secagg/routing/internal/schemas';
 
 export interface StudyModel {
   readonly name: string;

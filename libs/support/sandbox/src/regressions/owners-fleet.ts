@@ -1,8 +1,10 @@
 /** The layout and noise that `secagg fleet init --owners several` selects. */
 import { createSignedRoundLayout, planShareVariance } from '@secagg/fixtures/noisy-round';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
 import { type RoundLayout } from '@secagg/schema';
-import { createSignedLayout, getAdaptiveMinimum, sumPairLimits } from '@secagg/schema/internal';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
 
 /** Omits speed and the minimum per pair. */
 export function createOwnersLayout(keys: readonly string[]): RoundLayout {

@@ -6,17 +6,13 @@ import {
   planShareVariance,
   sumRows,
 } from '@secagg/fixtures/noisy-round';
-import { sampleGamma } from '@secagg/priors/internal';
-import { recommendTerms } from '@secagg/protocol/internal';
-import {
-  type RegressionState,
-  RETAINED_ROUNDS,
-  type RoundSummary,
-  summariseRound,
-  trackRegressions,
-} from '@secagg/regressions';
+import { sampleGamma } from '@secagg/priors/internal/prior';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
+import { type RoundSummary, summariseRound } from '@secagg/regressions/summary';
+import { type RegressionState, RETAINED_ROUNDS, trackRegressions } from '@secagg/regressions/track';
 import { type RandomBytes, type RoundLayout } from '@secagg/schema';
-import { DAY_MS, getAdaptiveMinimum } from '@secagg/schema/internal';
+import { getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { sum } from '../statistics';
 import { createOwnersLayout } from './owners-fleet';

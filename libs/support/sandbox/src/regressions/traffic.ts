@@ -1,7 +1,9 @@
 /** Draws the rows that a simulated fleet contributes to one round. */
 import { type Rows } from '@secagg/fixtures/noisy-round';
 import { signalKey, splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys, DAY_MS, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, parseWatchKeys } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal/signal/watch-keys';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { getWinChance, type SimulatedJudge } from '../compare/simulated-judge';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { getMean, sum } from '../statistics';

@@ -1,9 +1,10 @@
 /** The fleet of a busy gateway: `--owners several` with six routers, of which this process simulates five. */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
 import { type PartyId } from '@secagg/schema';
-import { createSignedLayout, GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 
 export const GATEWAY_NODE = 'gateway';

@@ -1,7 +1,9 @@
 /** Sends a busy gateway's reports to a real node that has the settings of a new member. */
 import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
-import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
-import { ROWS_PER_NODE, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal/cost/ceiling';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
 import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { BenchFleet, type Scripts } from '../fleet';

@@ -1,13 +1,11 @@
 /** Runs a round with the gateway's node, measures its responses during the round, and checks its contribution. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  findPairQuota,
-  GENERAL_TASK,
-  type PairQuota,
-  roundConfigMessage,
-  SCORES_PER_PAIR,
-} from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type PairQuota } from '@secagg/schema/internal/layout/quotas';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { findPairQuota } from '@secagg/schema/internal/layout/signed-pairs';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { prepareContributions } from '../http/contributions';
 import { readMemoryMb } from '../memory';
 import { connectRouters } from '../owners/fleet';

@@ -1,11 +1,8 @@
 /** Measures how much of the time before its slot a node without quotas needs to prepare a round from a full store. */
-import {
-  GENERAL_TASK,
-  REQUESTS_PER_PAIR,
-  roundConfigMessage,
-  ROWS_PER_NODE,
-  SCORES_PER_PAIR,
-} from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { type Benchmark, shareRun } from '../benchmark';
 import { prepareContributions } from '../http/contributions';
 import { connectRouters } from '../owners/fleet';

@@ -1,6 +1,6 @@
 /** The reports of a busy gateway: plain observations with ids, of which a few receive a score much later. */
 import { randomUUID } from 'node:crypto';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { type Uniform, uniform } from '@secagg/test-support/random';
 import { SCALE } from '../ingestion/busy-node';
 

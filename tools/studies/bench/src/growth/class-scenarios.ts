@@ -4,7 +4,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { median } from '@secagg/testbed/measure';
 import { checkSum, createSignal } from '../original-classes';
 import { oncePerFleet } from './cases';

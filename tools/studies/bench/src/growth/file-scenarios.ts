@@ -1,6 +1,6 @@
 /** The commands that read a user's file. */
 import { formatLog, generateCalls, type LogShape, SAMPLE_LOG } from '@secagg/sandbox/generated-log';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { createPayload, MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { command } from './cases';
 import { createName, createSignal, toLines } from './inputs';

@@ -1,6 +1,6 @@
 /** Generates the inputs of the cases from a fixture's seed. */
 import { type RequestSignal, type RewardObservation } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
 import { type UnsafeDraw } from '@secagg/test-support/random';
 import { createLitellmCall } from '../http/reports';
 import { createObservation, createSpan, PAIRS } from '../ingestion/workloads';

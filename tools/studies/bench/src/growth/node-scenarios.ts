@@ -1,6 +1,8 @@
 /** The scenarios of one node whose input or store grows. No round empties the store. */
 import { createRecommendedTerms } from '@secagg/fixtures/recommended';
-import { HOUR_MS, GENERAL_TASK, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { startPolicyServer } from '../ingestion/busy-node';
 import { startSignalNode } from '../ingestion/signal-backlog';
 import { createSpan, PAIRS } from '../ingestion/workloads';

@@ -1,7 +1,7 @@
 /** The commands with which an operator manages a fleet's directory. */
 import { readFileSync, renameSync } from 'node:fs';
-import { askToEnrol, parseInvitation } from '@secagg/protocol/internal';
-import { enrolmentRequestMessage } from '@secagg/schema/internal';
+import { askToEnrol, parseInvitation } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { enrolmentRequestMessage } from '@secagg/schema/internal/messages/fleet';
 import { freePort } from '@secagg/test-support/ports';
 import { asStep, command, oncePerFleet, route } from './cases';
 import { createName } from './inputs';

@@ -1,6 +1,7 @@
 /** The scenarios with published rounds: both pages' queries, and the commands that read a round or a store. */
 import { rmSync } from 'node:fs';
-import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema/internal';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
 import { startWithHistory } from '../history-fleet';
 import { startOwnersFleet } from '../owners/fleet';
 import { measureRounds } from '../owners/rounds';

@@ -1,14 +1,14 @@
 /** Builds contributions for many routers ahead of the timed section, and computes their expected sum. */
 import { addNoise } from '@secagg/dp-noise';
-import {
-  buildContribution,
-  type FleetView,
-  type Identity,
-  verifyAnnouncement,
-  verifyEpoch,
-} from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { type FleetView } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type OpenRound, type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { accumulate, layoutDimension, roundConfigMessage } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 export interface Prepared {

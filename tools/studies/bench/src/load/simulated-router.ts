@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type CoordinatorClient } from '@secagg/client';
-import { backoffDelay, waitAfter } from '@secagg/coordinator-api';
+import { backoffDelay, waitAfter } from '@secagg/coordinator-api/http/backoff';
 import { count, type Counts } from '@secagg/sandbox/report';
 import { SecaggError } from '@secagg/schema';
 

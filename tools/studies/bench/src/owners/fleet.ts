@@ -6,8 +6,9 @@ import {
   createRecommendedTerms,
   RECOMMENDED_FLEET_TERMS,
 } from '@secagg/fixtures/recommended';
-import { recommendTerms } from '@secagg/protocol/internal';
-import { DEFAULT_MEASURES, GENERAL_TASK } from '@secagg/schema/internal';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { DEFAULT_MEASURES } from '@secagg/schema/internal/signal/measures';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 
 const COMMITTEE = { size: 7, threshold: 3 } as const;

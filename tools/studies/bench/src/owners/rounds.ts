@@ -1,9 +1,9 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
 import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
-import { applyMinimums } from '@secagg/protocol/internal';
+import { applyMinimums } from '@secagg/protocol/internal/core/round/openings';
 import { transcriptMessage } from '@secagg/schema';
-import { roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { median } from '@secagg/testbed/measure';
 import { type BenchFleet } from '../fleet';
 import { prepareContributions } from '../http/contributions';

@@ -1,7 +1,7 @@
 /** Measures the CPU time that a report costs several servers, which receive the same bodies alternately. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
-import { type OwnValues } from '@secagg/schema/internal';
+import { type OwnValues } from '@secagg/schema/internal/own-values';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { readProcessCpuMs } from '../cpu-time';

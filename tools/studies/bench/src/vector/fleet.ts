@@ -1,6 +1,6 @@
 /** Starts a vector cluster in which the coordinator and every node are real processes. */
 import { type RoundConfig } from '@secagg/schema';
-import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal';
+import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal/layout/vector';
 import { type BenchFleet, listIds } from '../fleet';
 
 export const NODES = 5;

@@ -1,7 +1,7 @@
 /** Measures rounds of 100,000 elements over HTTP, from the start of a round until every caller has the sum. */
 import { type RouterNodeClient, type VectorRound } from '@secagg/client';
 import { getCpuSeconds } from '@secagg/fixtures/processes';
-import { decodeVector, MAX_VECTOR_LENGTH } from '@secagg/schema/internal';
+import { decodeVector, MAX_VECTOR_LENGTH } from '@secagg/schema/internal/layout/vector';
 import { median } from '@secagg/testbed/measure';
 import { request } from 'undici';
 import { type RecordMetric } from '../targets';

@@ -1,8 +1,9 @@
 /** False contributions that use both the limit per pair and the allowance for noise, and still have a valid proof. */
-import { listRanges } from '@secagg/crypto/internal';
+import { listRanges } from '@secagg/crypto/internal/verified-inputs/pair-ranges';
 import { sum } from '@secagg/sandbox/statistics';
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import { getPairLimit, getScoreLimit, KNOTS } from '@secagg/schema/internal';
+import { KNOTS } from '@secagg/schema/internal/layout/histogram';
+import { getPairLimit, getScoreLimit } from '@secagg/schema/internal/layout/signed-pairs';
 
 const ALLOWED_DEVIATIONS = 10;
 

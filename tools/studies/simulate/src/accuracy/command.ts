@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { type PricedObservation, readObservations, readPricedObservations } from '@secagg/sandbox/observation-file';
 import { publish } from '../publish';

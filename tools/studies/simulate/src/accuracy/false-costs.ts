@@ -1,6 +1,7 @@
 /** Publishes a pair to which one router contributes false costs. */
 import { type RewardObservation } from '@secagg/schema';
-import { estimateCost, findHistogram, type Histogram, readKnotCounts } from '@secagg/schema/internal';
+import { estimateCost } from '@secagg/schema/internal/layout/cost-range';
+import { findHistogram, type Histogram, readKnotCounts } from '@secagg/schema/internal/layout/histogram';
 import { type RecommendedRound } from './recommended-round';
 
 type Vector = readonly number[];

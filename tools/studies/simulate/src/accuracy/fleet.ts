@@ -5,9 +5,10 @@
 import { epsilonToRho } from '@secagg/dp-noise';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type PublishedResult } from '@secagg/protocol';
-import { publishedResult } from '@secagg/protocol/internal';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
 import { type RewardObservation, type RoundConfig, signalKey } from '@secagg/schema';
-import { accumulate, createSignedLayout } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { CheckedFleet, DELTA_INVERSE } from '../checked-fleet';
 
 /** The limit per router and pair. The study rejects more requests per router, so this limit never binds. */

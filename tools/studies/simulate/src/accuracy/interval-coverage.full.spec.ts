@@ -1,7 +1,10 @@
 /** Compares the displayed intervals with the exact statistics of the counted requests, in a default fleet of six. */
 import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/fixtures/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
-import { accumulate, decodeSums, presentResult, readDisplayedValue } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
 import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 
 const REPETITIONS = 50;

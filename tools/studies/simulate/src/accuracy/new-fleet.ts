@@ -9,16 +9,13 @@ import {
 import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import {
-  accumulate,
-  costPerToken,
-  createSignedLayout,
-  decodeSums,
-  DEFAULT_ROUND_PLAN,
-  findMeasureBound,
-  getAdaptiveMinimum,
-  joinKey,
-} from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { accumulate } from '@secagg/schema/internal/layout/encode';
+import { findMeasureBound } from '@secagg/schema/internal/layout/fields';
+import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { joinKey } from '@secagg/schema/internal/signal/key';
+import { costPerToken } from '@secagg/schema/internal/signal/request-values';
 import { tabulate } from '../publish';
 
 interface StudyOptions {

@@ -1,32 +1,26 @@
 /** Publishes one pair of a round under the terms that `secagg fleet init --owners` signs, but without encryption. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { MAX_VARIANCE_DENOMINATOR } from '@secagg/dp-noise/internal';
+import { MAX_VARIANCE_DENOMINATOR } from '@secagg/dp-noise/internal/samplers/variance';
 import { createSignedRoundLayout, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
-import {
-  addFleetNoise,
-  type ModelledRound,
-  openSums,
-  type Owners,
-  recommendTerms,
-  serveRounds,
-} from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { addFleetNoise, type ModelledRound, openSums, serveRounds } from '@secagg/protocol/internal/local/round-model';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
 import { planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { sum } from '@secagg/sandbox/statistics';
 import { type RandomBytes, type RoundLayout } from '@secagg/schema';
+import { type DisplayedValue, readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { type PoolableRound } from '@secagg/schema/internal/layout/pool-rounds';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { type PairQuota } from '@secagg/schema/internal/layout/quotas';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import {
-  createSignedLayout,
-  type DisplayedQuantity,
-  type DisplayedValue,
   findPairQuota,
-  limitPresence,
   listSignedKeys,
-  type PairQuota,
-  type PoolableRound,
-  readDisplayedValue,
   type SignedPairs,
   sumPairLimits,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/layout/signed-pairs';
+import { type DisplayedQuantity } from '@secagg/schema/internal/signal/quantities';
 import { DELTA_INVERSE } from '../checked-fleet';
 
 export interface RecommendedRound {

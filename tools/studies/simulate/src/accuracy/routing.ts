@@ -1,5 +1,5 @@
 /** Checks, for each task, whether a signal selects the same model as the true values would. */
-import { groupBy } from '@secagg/priors/internal';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type FederatedRewardSignal, splitSignalKey } from '@secagg/schema';
 

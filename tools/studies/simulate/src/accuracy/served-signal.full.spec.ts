@@ -1,9 +1,13 @@
 /** Feeds varied traffic through the encoder, the noise and the decoder, and compares every served number with the truth. */
-import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/coordinator-api/published-signal';
+import { serveSignal } from '@secagg/coordinator-api/serve-signal';
 import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/fixtures/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type RewardObservation, type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { addBounds, createSignedLayout, decodeSums, readDisplayedValue } from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { readDisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { addBounds } from '@secagg/schema/internal/layout/result-bounds';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { gaussianFrom, hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { planRound } from './recommended-round';
 

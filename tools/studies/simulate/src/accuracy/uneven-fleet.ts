@@ -1,9 +1,11 @@
 /** Measures what one round of the recommended fleet displays, if its routers have uneven traffic. */
 import { type Rows } from '@secagg/fixtures/noisy-round';
-import { type Owners } from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
 import { getMean, sum } from '@secagg/sandbox/statistics';
 import { type RewardObservation, type RewardSignal } from '@secagg/schema';
-import { computeSpeed, costPerToken, type DisplayedValue, findScoreLimit } from '@secagg/schema/internal';
+import { type DisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
+import { computeSpeed, costPerToken } from '@secagg/schema/internal/signal/request-values';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';

@@ -1,13 +1,9 @@
 /** Draws the scores of the study's routers, and selects them by the node's rules. */
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { type RoundLayout } from '@secagg/schema';
-import {
-  addExtraScores,
-  findScoreLimit,
-  limitPresence,
-  removeExcessScores,
-  type ScoredRow,
-} from '@secagg/schema/internal';
+import { findScoreLimit } from '@secagg/schema/internal/layout/fields';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { addExtraScores, removeExcessScores, type ScoredRow } from '@secagg/schema/internal/layout/select-scores';
 import { type Uniform } from '@secagg/test-support/random';
 import { GOOD_SHARE, type PairRequests } from './uneven-traffic';
 

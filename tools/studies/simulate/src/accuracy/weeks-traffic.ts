@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CallLog } from '@secagg/call-logs';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
 import { type StudyOptions } from './uneven-fleet';
 import { divideVolume, type TrafficSource } from './uneven-traffic';

@@ -1,8 +1,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { planPolicy, UNNAMED_CLUSTER } from '@secagg/protocol/internal';
-import { buildSignedFields, DAY_MS, type SignedLayout } from '@secagg/schema/internal';
+import { planPolicy } from '@secagg/protocol/internal/policy/plan-policy';
+import { UNNAMED_CLUSTER } from '@secagg/protocol/internal/policy/recommend-terms';
+import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { runAccuracy } from './command';
 import { parseAccuracyOptions } from './options';

@@ -1,17 +1,14 @@
 /** Measures which values reach a result in consecutive rounds, without and with carried totals. */
 import { sumRows } from '@secagg/fixtures/noisy-round';
-import { RoundSeries } from '@secagg/protocol/internal';
+import { RoundSeries } from '@secagg/protocol/internal/local/carry-model';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { getMean, sum } from '@secagg/sandbox/statistics';
 import { splitSignalKey } from '@secagg/schema';
-import {
-  CARRIED_VALUES,
-  DAY_MS,
-  type DisplayedValue,
-  getPairLimit,
-  isValueClosed,
-  limitPresence,
-} from '@secagg/schema/internal';
+import { type DisplayedValue } from '@secagg/schema/internal/layout/displayed-values';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { getPairLimit } from '@secagg/schema/internal/layout/signed-pairs';
+import { CARRIED_VALUES, isValueClosed } from '@secagg/schema/internal/layout/spans';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { hashSeed, type Uniform, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { tabulate } from '../publish';
 import { type Display, displayPairs, planRound, type RecommendedRound, toModel } from './recommended-round';

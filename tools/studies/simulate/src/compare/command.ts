@@ -1,5 +1,5 @@
 /** The `compare` scenario. */
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { writeJson } from '@secagg/sandbox/report';

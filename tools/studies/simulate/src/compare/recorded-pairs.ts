@@ -5,9 +5,9 @@ import {
   createEvaluation,
   DEFAULT_RULES,
   isJudgeRejected,
-  listProspects,
   updateRecommendation,
-} from '@secagg/comparison';
+} from '@secagg/comparison/evaluation';
+import { listProspects } from '@secagg/comparison/search';
 import { type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { getJudgementUsd, type Judge } from '@secagg/sandbox/compare/simulated-judge';
 import { hashSeed, type Uniform, uniform } from '@secagg/test-support/random';

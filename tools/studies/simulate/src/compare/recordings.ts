@@ -1,7 +1,8 @@
 /** Reads the verdicts that real judges gave in both orders. tools/studies/recommendations.md describes the format. */
 import { readFileSync } from 'node:fs';
-import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparison';
-import { decodeTextFile, parseStrictJson } from '@secagg/host';
+import { combineVerdicts, type Preference } from '@secagg/comparison/judge';
+import { type Outcome } from '@secagg/comparison/tally';
+import { decodeTextFile, parseStrictJson } from '@secagg/host/settings/text-file';
 import { type Judge } from '@secagg/sandbox/compare/simulated-judge';
 import { type Uniform } from '@secagg/test-support/random';
 import * as z from 'zod';

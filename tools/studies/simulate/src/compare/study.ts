@@ -1,5 +1,6 @@
 /** Measures what following the recommendations saves, and how quickly they respond to a change. */
-import { findBest, planNotice } from '@secagg/comparison';
+import { findBest } from '@secagg/comparison/counts';
+import { planNotice } from '@secagg/comparison/notice';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { getMean, getStandardError, sum } from '@secagg/sandbox/statistics';
 import { type GatewayOptions, type RecordedModel, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';

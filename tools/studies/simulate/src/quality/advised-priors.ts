@@ -9,8 +9,9 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { catalogueOf, type FleetAgreement } from '@secagg/priors/internal';
-import { defaultFields } from '@secagg/schema/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
+import { type FleetAgreement } from '@secagg/priors/internal/fleet-weight';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 
 /** The requests of one model–task pair. If `quality` is given, every request has a score of 0 or 1 with this mean. */
 export interface PairData {

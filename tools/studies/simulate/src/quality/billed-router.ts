@@ -1,8 +1,8 @@
 /** A simulated node with a spending ceiling. Each decision depends on all earlier bills, so there are no shortcuts. */
 import { type PublishedPriors } from '@secagg/priors';
 import { type ParsedRequest, type Priors, RoutingPipeline } from '@secagg/routing';
-import { BillLedger } from '@secagg/routing/internal';
-import { joinKey } from '@secagg/schema/internal';
+import { BillLedger } from '@secagg/routing/internal/cost/bill-ledger';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type Uniform } from '@secagg/test-support/random';
 import { type FleetSettings } from './fleet-settings';
 import { type Prompt } from '@secagg/sandbox/quality/workload';

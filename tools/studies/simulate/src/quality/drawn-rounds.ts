@@ -1,9 +1,13 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
 import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createSignedRoundLayout } from '@secagg/fixtures/noisy-round';
-import { openSums } from '@secagg/protocol/internal';
+import { openSums } from '@secagg/protocol/internal/local/round-model';
 import { type RoundLayout } from '@secagg/schema';
-import { encodeObservation, layoutDimension, limitPresence, requestNorm, sumPairLimits } from '@secagg/schema/internal';
+import { encodeObservation } from '@secagg/schema/internal/layout/encode';
+import { layoutDimension } from '@secagg/schema/internal/layout/layout';
+import { limitPresence } from '@secagg/schema/internal/layout/presence';
+import { requestNorm } from '@secagg/schema/internal/layout/request-norm';
+import { sumPairLimits } from '@secagg/schema/internal/layout/signed-pairs';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { limitBatch } from './limit-batch';
 import { type RequestBatch } from './request-batch';

@@ -1,5 +1,5 @@
 /** The reports of a malicious router that promotes the worst model and demotes the best model of each task. */
-import { groupBy } from '@secagg/priors/internal';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { createObservation, type RequestBatch } from './request-batch';
 import { measureModel, type Workload } from '@secagg/sandbox/quality/workload';
 

@@ -1,7 +1,7 @@
 import { createAdvisedPriors, type PairData } from './advised-priors';
 import { uniform } from '@secagg/test-support/random';
 import { type FleetAdvice, type RouteRequest, routeRequestSchema } from '@secagg/routing';
-import { scoreCandidates } from '@secagg/routing/internal';
+import { scoreCandidates } from '@secagg/routing/internal/score/scoring';
 
 type Models = Record<string, { own?: PairData; fleet: PairData }>;
 

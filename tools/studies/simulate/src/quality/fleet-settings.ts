@@ -1,6 +1,6 @@
 /** The settings of a simulated fleet. */
 import { type FleetAdvice } from '@secagg/routing';
-import { type Preference } from '@secagg/routing/internal';
+import { type Preference } from '@secagg/routing/internal/schemas';
 import { type RequestBatch } from './request-batch';
 import { type Prompt } from '@secagg/sandbox/quality/workload';
 

@@ -1,5 +1,5 @@
 /** The reports of an attacker who knows the true qualities, and sends enough scores to replace the whole sum. */
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { createObservation, type RequestBatch } from './request-batch';
 import { measureByTask, type Workload } from '@secagg/sandbox/quality/workload';
 

@@ -1,7 +1,8 @@
 /** Applies the policy's limits per model–task pair to one router's requests. */
-import { groupBy } from '@secagg/priors/internal';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { type RoundLayout } from '@secagg/schema';
-import { getPairLimit, getScoreLimit, joinKey } from '@secagg/schema/internal';
+import { getPairLimit, getScoreLimit } from '@secagg/schema/internal/layout/signed-pairs';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type RequestBatch } from './request-batch';
 
 const countRequests = (batch: RequestBatch): number => batch.reduce((sum, { count }) => sum + count, 0);

@@ -8,17 +8,17 @@ import {
   priorOptionsSchema,
   statisticsOf,
 } from '@secagg/priors';
-import { differenceOf, findModelVersion, recomputePriors } from '@secagg/priors/internal';
-import { buildRegressionReport, describeRegression, summariseRound } from '@secagg/regressions';
+import { differenceOf, findModelVersion, recomputePriors } from '@secagg/priors/internal/pack';
+import { describeRegression } from '@secagg/regressions/describe';
+import { buildRegressionReport } from '@secagg/regressions/report';
+import { summariseRound } from '@secagg/regressions/summary';
 import { type RoundLayout } from '@secagg/schema';
-import {
-  createSignedLayout,
-  DAY_MS,
-  decodeSums,
-  presentResult,
-  THRESHOLD_DEVIATIONS,
-  TOTALS,
-} from '@secagg/schema/internal';
+import { decodeSums } from '@secagg/schema/internal/layout/decode';
+import { THRESHOLD_DEVIATIONS } from '@secagg/schema/internal/layout/presence';
+import { presentResult } from '@secagg/schema/internal/layout/present-result';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { TOTALS } from '@secagg/schema/internal/messages/total';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 const KEY = 'm:general';

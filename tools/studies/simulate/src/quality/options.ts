@@ -1,7 +1,8 @@
 /** Command-line options of the `quality` scenario. */
-import { recommendTerms } from '@secagg/protocol/internal';
-import { INITIAL_MAX_COST_RATIO, SCORED_SHARE } from '@secagg/routing/internal';
-import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
+import { SCORED_SHARE } from '@secagg/priors/internal/trial/draw';
+import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal/cost/ceiling';
+import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal/layout/round-defaults';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { FORGERY_KINDS } from './forged-scores';
 import { FOLDS } from './read-workload';

@@ -1,9 +1,10 @@
 /** Reads the models and prompts of the quality study, and classifies the prompts as a node does. */
 import { join } from 'node:path';
 import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
-import { DEFAULT_TASKS, modelSchema } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
 import { findTask } from '@secagg/tasks';
-import { SAFE_TASKS } from '@secagg/tasks/internal';
+import { SAFE_TASKS } from '@secagg/tasks/internal/find-task';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed } from '@secagg/test-support/random';
 import * as z from 'zod';

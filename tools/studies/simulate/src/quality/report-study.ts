@@ -1,6 +1,6 @@
 /** Measures how well one node's savings report estimates the true gain of its routing (tools/studies/routing-estimates.md). */
 import { randomUUID } from 'node:crypto';
-import { computePublishedPriors } from '@secagg/priors/internal';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { RoutingPipeline, UsageLedger, type UsageReport } from '@secagg/routing';
 import { BatchBuilder } from './request-batch';
 import { PERIOD_MS, START_MS } from './run-fleet';

@@ -1,5 +1,5 @@
 /** The requests of one router in one round. Equal outcomes are counted together, which makes summing them cheap. */
-import { getSizeClass } from '@secagg/priors/internal';
+import { getSizeClass } from '@secagg/priors/internal/evidence';
 import { type RewardObservation } from '@secagg/schema';
 import { type Prompt } from '@secagg/sandbox/quality/workload';
 

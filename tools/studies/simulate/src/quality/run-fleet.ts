@@ -1,14 +1,11 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
 import { type PublishedPriors, type RoundEvidence } from '@secagg/priors';
-import {
-  computePublishedPriors,
-  drawIndex,
-  limitTrialModels,
-  tabulateTrial,
-  TRIAL_FRACTION,
-} from '@secagg/priors/internal';
+import { drawIndex, tabulateTrial, TRIAL_FRACTION } from '@secagg/priors/internal/trial/draw';
+import { limitTrialModels } from '@secagg/priors/internal/trial/limits';
+import { computePublishedPriors } from '@secagg/priors/internal/trial/published-priors';
 import { type ParsedRequest } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type Uniform } from '@secagg/test-support/random';
 import { BilledRouter, type Period, type Routed } from './billed-router';
 import { type RunRound } from './drawn-rounds';

@@ -1,9 +1,10 @@
 /** Derives the layout that the policy of a simulated fleet signs. */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
-import { type Owners, recommendTerms } from '@secagg/protocol/internal';
+import { type Owners } from '@secagg/protocol/internal/core/fleet/recommended-terms';
+import { recommendTerms } from '@secagg/protocol/internal/policy/recommend-terms';
 import { splitSignalKey } from '@secagg/schema';
-import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 
 /** The options of `secagg fleet init`. An omitted option has its default. */
 export interface StudyTerms {

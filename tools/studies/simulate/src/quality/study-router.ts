@@ -10,9 +10,10 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { catalogueOf, groupBy } from '@secagg/priors/internal';
+import { catalogueOf } from '@secagg/priors/internal/catalogue';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { type FleetAdvice, type Priors, RoutingPipeline } from '@secagg/routing';
-import { joinKey } from '@secagg/schema/internal';
+import { joinKey } from '@secagg/schema/internal/signal/key';
 import { type Uniform } from '@secagg/test-support/random';
 import { type Period, type Routed } from './billed-router';
 import { type RequestBatch } from './request-batch';

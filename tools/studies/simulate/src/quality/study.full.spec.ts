@@ -1,5 +1,6 @@
 import { routeRequestSchema } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN, isClosed } from '@secagg/schema/internal';
+import { isClosed } from '@secagg/schema/internal/layout/presence';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal/layout/round-defaults';
 import { createDrawnRounds, type NoisePlan, type RunRound } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { createForgedScores } from './forged-scores';

@@ -1,14 +1,15 @@
 /** The `regressions` scenario. */
 import { join } from 'node:path';
 import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
 import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';
 import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { writeJson } from '@secagg/sandbox/report';
-import { DEFAULT_TASKS, modelSchema } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { modelSchema } from '@secagg/schema/internal/signal/key';
 import * as z from 'zod';
 import { measureRecorded } from './recorded-study';
 import { readRecordings } from './recordings';

@@ -1,13 +1,8 @@
 /** Replays recorded outages and workloads through the product's encoding, noise and rule, with `--owners several`. */
 import { type Rows, sumRows } from '@secagg/fixtures/noisy-round';
-import { groupBy } from '@secagg/priors/internal';
-import {
-  type RegressionState,
-  RETAINED_ROUNDS,
-  type RoundSummary,
-  summariseRound,
-  trackRegressions,
-} from '@secagg/regressions';
+import { groupBy } from '@secagg/priors/internal/helpers';
+import { type RoundSummary, summariseRound } from '@secagg/regressions/summary';
+import { type RegressionState, RETAINED_ROUNDS, trackRegressions } from '@secagg/regressions/track';
 import {
   gaussianFrom,
   hashSeed,
@@ -20,7 +15,9 @@ import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
 import { signalKey } from '@secagg/schema';
-import { DEFAULT_TASKS, HOUR_MS, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal/layout/signed-pairs';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { type ClientRound, type Recordings } from './recordings';
 
 const MODELS_AT_A_TIME = 12;

@@ -1,7 +1,7 @@
 /** Reads recorded uptime and workloads (tools/studies/regressions.md, "Recorded outages and workloads"). */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeTextFile } from '@secagg/host';
+import { decodeTextFile } from '@secagg/host/settings/text-file';
 import { parse } from 'csv-parse/sync';
 import * as z from 'zod';
 

@@ -1,5 +1,6 @@
 /** Measures how often a fleet detects a degraded model, and how often it raises a false alarm. */
-import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
+import { estimateDetection } from '@secagg/regressions/plan';
+import { buildRegressionReport } from '@secagg/regressions/report';
 import { hashSeed, shuffle, uniform } from '@secagg/test-support/random';
 import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
@@ -11,7 +12,7 @@ import {
   type Traffic,
 } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
-import { DEFAULT_TASKS } from '@secagg/schema/internal';
+import { DEFAULT_TASKS } from '@secagg/schema/internal/layout/round-defaults';
 
 const BASELINE_ROUNDS = 28;
 /** Each run draws its watched models from this many of the most accurate ones. */

@@ -1,7 +1,8 @@
 /** Reads a table in which several models answer the same prompts. Only the routing study has this format. */
 import { createReadStream } from 'node:fs';
 import { NumberReader } from '@secagg/call-logs';
-import { getErrorMessage, InvalidValueError } from '@secagg/host';
+import { getErrorMessage } from '@secagg/host/faults';
+import { InvalidValueError } from '@secagg/host/settings/text-value';
 import { type CsvHeader, type HeaderCandidate, readRows } from '@secagg/row-files';
 
 const COLUMNS = ['prompt', 'task', 'model', 'score', 'input_tokens', 'output_tokens', 'cost_usd'];

@@ -1,6 +1,6 @@
 /** Reads real outcomes of several models on several tasks from a file, so that routing choices can be replayed. */
-import { getErrorMessage } from '@secagg/host';
-import { groupBy } from '@secagg/priors/internal';
+import { getErrorMessage } from '@secagg/host/faults';
+import { groupBy } from '@secagg/priors/internal/helpers';
 import { signalKey } from '@secagg/schema';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import { type PricedObservation, readPricedObservations } from '@secagg/sandbox/observation-file';

@@ -1,6 +1,6 @@
 /** Measures the regret of gateways that use the product's routing pipeline, on the quality study's simulated fleet. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { SCORED_SHARE } from '@secagg/routing/internal';
+import { SCORED_SHARE } from '@secagg/priors/internal/trial/draw';
 import { createDrawnRounds, type RunRound } from '../quality/drawn-rounds';
 import { type FleetSettings } from '../quality/fleet-settings';
 import { runFleet } from '../quality/run-fleet';

@@ -1,5 +1,5 @@
 /** Crash points of the coordinator (apps/coordinator/src/failpoint.ts). */
-import { type CoordinatorEvent } from '@secagg/protocol/internal';
+import { type CoordinatorEvent } from '@secagg/protocol/internal/core/coordinator/state';
 import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**

@@ -1,5 +1,6 @@
 /** Crash points of a node in its router and committee member roles (apps/router-node/src/failpoint.ts). */
-import { type MemberEvent, type RouterEvent } from '@secagg/protocol/internal';
+import { type MemberEvent } from '@secagg/protocol/internal/core/member/state';
+import { type RouterEvent } from '@secagg/protocol/internal/core/router/state';
 import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**

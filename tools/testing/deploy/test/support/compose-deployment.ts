@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { findEntry } from '@secagg/schema/internal';
+import { findEntry } from '@secagg/schema/internal/layout/displayed-values';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { configureNginx, NGINX } from '@secagg/testbed/nginx';
 import { stringify } from 'yaml';

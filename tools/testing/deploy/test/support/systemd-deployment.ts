@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type PublishedSignal } from '@secagg/client';
 import { checkPackagedPrograms } from '@secagg/fixtures/programs';
-import { findEntry } from '@secagg/schema/internal';
+import { findEntry } from '@secagg/schema/internal/layout/displayed-values';
 import { workspace } from '../../src/files';
 import { exec } from './buildah';
 import { Machines } from './machines';

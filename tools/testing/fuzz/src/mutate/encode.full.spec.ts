@@ -1,5 +1,5 @@
 import { type SecaggError } from '@secagg/schema';
-import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import * as fc from 'fast-check';
 import { type Tree } from './values';

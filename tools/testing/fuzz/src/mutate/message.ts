@@ -1,7 +1,8 @@
 /**
  * Combines the mutation strategies. A message is mutated as raw bytes, as a decoded value, or through a nested message.
  */
-import { decodeCanonical, unlessRefused } from '@secagg/schema/internal';
+import { decodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type UnsafeDraw } from '@secagg/test-support/random';
 import { mutateBytes } from './bytes';
 import { listPlaces, mutateValue, put, type Tree } from './values';

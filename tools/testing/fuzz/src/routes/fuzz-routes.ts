@@ -6,20 +6,21 @@ import { join } from 'node:path';
 import { Launcher } from '@secagg/fixtures/launcher';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
 import { type Bytes } from '@secagg/schema';
-import {
-  createSignedLayout,
-  fleetDocumentsMessage,
-  freshnessProofMessage,
-  openRoundMessage,
-  problems,
-  roundConfigMessage,
-  signedMessage,
-} from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
+import { problems } from '@secagg/schema/internal/problems';
 import { CoordinatorClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { listRoutes, type OpenApiDocument } from '@secagg/fixtures/operations';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { clusterTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { eventually } from '@secagg/test-support/wait';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type Finding, type Result, TargetReport } from '../fuzz';

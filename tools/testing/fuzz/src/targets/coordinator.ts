@@ -1,28 +1,16 @@
 /** Targets for the coordinator's message handlers. Each uses a round in the phase that expects its message. */
-import {
-  receiveAnswer,
-  receiveContribution,
-  receiveEnrolment,
-  receiveEpochSignature,
-  receiveReport,
-  receiveSeat,
-  receiveTransfer,
-  receiveVote,
-  takeFreshness,
-  updateFleet,
-} from '@secagg/protocol/internal';
+import { receiveReport, receiveVote } from '@secagg/protocol/internal/core/coordinator/decide-round';
+import { receiveEnrolment } from '@secagg/protocol/internal/core/coordinator/enrolments';
+import { receiveEpochSignature, receiveSeat } from '@secagg/protocol/internal/core/coordinator/epochs';
+import { receiveAnswer, receiveTransfer } from '@secagg/protocol/internal/core/coordinator/open-sums';
+import { receiveContribution } from '@secagg/protocol/internal/core/coordinator/receive-contribution';
+import { takeFreshness } from '@secagg/protocol/internal/core/fleet/freshness';
+import { updateFleet } from '@secagg/protocol/internal/core/fleet/update-fleet';
 import { type Bytes } from '@secagg/schema';
-import {
-  answerBodyMessage,
-  enrolmentRequestMessage,
-  epochSignatureMessage,
-  fleetDocumentsMessage,
-  freshnessProofMessage,
-  reportMessage,
-  seatMessage,
-  transferMessage,
-  voteMessage,
-} from '@secagg/schema/internal';
+import { epochSignatureMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { enrolmentRequestMessage, fleetDocumentsMessage } from '@secagg/schema/internal/messages/fleet';
+import { freshnessProofMessage } from '@secagg/schema/internal/messages/freshness';
+import { answerBodyMessage, reportMessage, transferMessage, voteMessage } from '@secagg/schema/internal/messages/round';
 import { now, type Fixture } from '../fixture';
 import { contributions, createInputs } from './inputs';
 import { asBytes, createTargetFactory, type Target } from './target';

@@ -1,18 +1,15 @@
 /** Targets for every decoder in libs/schema. Any accepted input must re-encode to the same bytes. */
-import { sameBytes } from '@secagg/protocol/internal';
-import * as schema from '@secagg/schema';
-import * as internal from '@secagg/schema/internal';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Message } from '@secagg/schema';
 import { mutateMessage } from '../mutate/message';
 import { getMessages, type Fixture } from '../fixture';
+import * as messageModules from './message-modules';
 import { type Target, Violation } from './target';
 
-const isMessage = (value: unknown): value is Message<unknown> =>
+export const isMessage = (value: unknown): value is Message<unknown> =>
   typeof value === 'object' && value !== null && 'maxBytes' in value && 'decode' in value && 'type' in value;
 
-/** Discovers all message types that libs/schema exports, so that new ones are fuzzed automatically. */
-export const allMessages = (): Message<unknown>[] =>
-  Object.values<unknown>({ ...schema, ...internal }).filter(isMessage);
+export const allMessages = (): Message<unknown>[] => Object.values<unknown>(messageModules).filter(isMessage);
 
 export function decoderTargets(fixture: Fixture): Target[] {
   const everything = [...fixture.messages.values()].flat().filter((bytes) => bytes.length < 4096);

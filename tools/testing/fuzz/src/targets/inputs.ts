@@ -1,7 +1,9 @@
 /** Generates inputs that pass signature checks, by mutating a message and re-signing it with the sender's real key. */
-import { sameBytes } from '@secagg/protocol/internal';
+import { sameBytes } from '@secagg/protocol/internal/core/wire/documents';
 import { type Bytes, type Message, type Signed } from '@secagg/schema';
-import { contributionMessage, signedMessage, unlessRefused } from '@secagg/schema/internal';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
+import { contributionMessage } from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { type UnsafeDraw } from '@secagg/test-support/random';
 import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { decodeCached, encodeTree, mutateMessage } from '../mutate/message';

@@ -1,37 +1,24 @@
 /** Targets for the messages that a committee member receives from a malicious coordinator and from other members. */
-import {
-  answer,
-  askedToAbort,
-  checkClosing,
-  checkEpochTerms,
-  decidedSet,
-  openViews,
-  roundOf,
-  roundToAbort,
-  signEpoch,
-  takeSeat,
-  takeTransfers,
-  transferSeeds,
-  verifyAnnouncement,
-  verifyEpoch,
-  voteAbort,
-  voteReady,
-} from '@secagg/protocol/internal';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { checkEpochTerms, verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { answer, takeTransfers, transferSeeds } from '@secagg/protocol/internal/core/member/answer';
+import { checkClosing, openViews } from '@secagg/protocol/internal/core/member/check-views';
+import { signEpoch, takeSeat } from '@secagg/protocol/internal/core/member/epochs';
+import { askedToAbort, decidedSet, voteAbort, voteReady } from '@secagg/protocol/internal/core/member/vote';
+import { roundToAbort, verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { epochCertificateMessage, epochMessage } from '@secagg/schema/internal/messages/epoch';
 import {
   abortRequestMessage,
   closingMessage,
   decisionMessage,
-  decodeCanonical,
-  encodeCanonical,
-  epochCertificateMessage,
-  epochMessage,
   memberViewsMessage,
   proposalMessage,
   roundConfigMessage,
   transferMessage,
-  workMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { workMessage } from '@secagg/schema/internal/messages/work';
 import { now, type Fixture } from '../fixture';
 import { createInputs, plain } from './inputs';
 import { asBytes, createTargetFactory, type Make, type Target } from './target';

@@ -1,27 +1,23 @@
 /** Targets for transcripts, proofs and evidence, which any party can submit. */
 import { auditTranscript } from '@secagg/protocol';
-import {
-  auditFiles,
-  publishedResult,
-  roundOf,
-  verifyAttestedOutcome,
-  verifyCohortRound,
-  verifyDecisionProof,
-  verifyEvidence,
-  verifyInclusionProof,
-  verifyReceiptEvidence,
-} from '@secagg/protocol/internal';
+import { verifyReceiptEvidence } from '@secagg/protocol/internal/accountability/evidence/receipt-not-honoured';
+import { verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { verifyAttestedOutcome } from '@secagg/protocol/internal/accountability/proofs/attested-outcome';
+import { verifyDecisionProof } from '@secagg/protocol/internal/accountability/proofs/decision-proof';
+import { verifyInclusionProof } from '@secagg/protocol/internal/accountability/proofs/inclusion-proof';
+import { auditFiles } from '@secagg/protocol/internal/auditor/transcript-files';
+import { verifyCohortRound } from '@secagg/protocol/internal/cohorts/cohort-sums';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
 import { type Bytes, type Transcript, transcriptMessage } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { evidenceMessage, receiptEvidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { cohortRoundMessage } from '@secagg/schema/internal/messages/total';
 import {
   attestedOutcomeMessage,
-  cohortRoundMessage,
   decisionProofMessage,
-  decodeCanonical,
-  encodeCanonical,
-  evidenceMessage,
   inclusionProofMessage,
-  receiptEvidenceMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/transcript';
 import { mutateBytes } from '../mutate/bytes';
 import { mutateMessage } from '../mutate/message';
 import { type Fixture } from '../fixture';

@@ -1,13 +1,10 @@
 /** Targets for the messages that a router receives from a malicious coordinator. */
-import {
-  checkRound,
-  receiveQuarantine,
-  receiveReceipt,
-  settleAborted,
-  settlePublished,
-} from '@secagg/protocol/internal';
+import { checkRound, receiveQuarantine } from '@secagg/protocol/internal/core/router/check-round';
+import { receiveReceipt } from '@secagg/protocol/internal/core/router/contribute';
+import { settleAborted, settlePublished } from '@secagg/protocol/internal/core/router/settle';
 import { SecaggError, type Transcript, transcriptMessage } from '@secagg/schema';
-import { decisionMessage, openRoundMessage, quarantineMessage, receiptMessage } from '@secagg/schema/internal';
+import { decisionMessage, quarantineMessage, receiptMessage } from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 import { now, type Fixture } from '../fixture';
 import { createInputs } from './inputs';
 import { asBytes, createTargetFactory, type Target } from './target';

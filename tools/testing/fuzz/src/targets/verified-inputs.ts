@@ -2,26 +2,23 @@
  * Targets for rounds with verified inputs. Besides surviving every input, the coordinator must accept only valid proofs
  * and build only valid evidence, and evidence must never name an honest party.
  */
-import { domainHash } from '@secagg/crypto/internal';
-import {
-  checkContribution,
-  evidenceOfDisputes,
-  openViews,
-  ProvenMisbehaviour,
-  receiveReport,
-  roundOf,
-  verifyEvidence,
-} from '@secagg/protocol/internal';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
+import { ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { receiveReport } from '@secagg/protocol/internal/core/coordinator/decide-round';
+import { evidenceOfDisputes } from '@secagg/protocol/internal/core/coordinator/disputes';
+import { checkContribution } from '@secagg/protocol/internal/core/coordinator/receive-contribution';
+import { roundOf } from '@secagg/protocol/internal/core/coordinator/state';
+import { openViews } from '@secagg/protocol/internal/core/member/check-views';
 import { type Bytes, type MemberIndex } from '@secagg/schema';
+import { evidenceMessage } from '@secagg/schema/internal/messages/evidence';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   contributionMessage,
-  evidenceMessage,
   headerMessage,
   memberViewsMessage,
   reportMessage,
-  signedMessage,
-  unlessRefused,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { unlessRefused } from '@secagg/schema/internal/problems';
 import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { mutateMessage } from '../mutate/message';
 import { GUILTY } from '../verified-fixture';

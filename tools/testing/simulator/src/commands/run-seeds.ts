@@ -1,7 +1,7 @@
 /** Runs a range of seeds and reports failures and coverage. */
 import { addCounts, formatCounts, writeJson } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { formatCommand, type SimulatorCommand } from '../options';
 import { runWorkers } from '../session';
 import { type Outcome } from '../simulation';

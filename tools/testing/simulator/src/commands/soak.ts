@@ -1,7 +1,7 @@
 /** Soak test: runs one fleet for many rounds and checks that its resource usage stays bounded. */
 import { writeJson } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
 import { median } from '@secagg/testbed/measure';
 import { type SimulatorCommand } from '../options';

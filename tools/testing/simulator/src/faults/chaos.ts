@@ -2,7 +2,7 @@
  * Injects crashes, network partitions, full disks and clock jumps at times derived from the seed. Each fault type has
  * its own random stream, so disabling one type does not affect the others.
  */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type Disk } from '../platform/databases';
 import { type EventLog } from '../platform/event-log';

@@ -3,7 +3,7 @@
  * for every observation need exact sums, so they add no noise.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { runIsolation } from './isolation';

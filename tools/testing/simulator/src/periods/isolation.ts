@@ -3,9 +3,10 @@
  * its defence is removed.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RoundPlan } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
 import { count } from '@secagg/sandbox/report';
-import { buildSignedFields, createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { MEASURES } from '@secagg/testbed/crashes/policy';
 import {
   BATCH,

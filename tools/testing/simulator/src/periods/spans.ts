@@ -8,7 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { count } from '@secagg/sandbox/report';
 import { type PartyId } from '@secagg/schema';
-import { type Carried } from '@secagg/schema/internal';
+import { type Carried } from '@secagg/schema/internal/messages/carried';
 import { type PeriodFleet, type PublishedCounts, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { PERIOD_MS, startFleet } from './start-fleet';

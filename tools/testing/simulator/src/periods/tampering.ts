@@ -1,4 +1,4 @@
-import { type RoundPlan } from '@secagg/protocol/internal';
+import { type RoundPlan } from '@secagg/protocol/internal/core/coordinator/announce-round';
 
 export const tampering: {
   /** The patched coordinator applies this plan to every announcement, and skips its own checks. */

@@ -35,9 +35,11 @@ const SOURCE = `
   import { startCoordinator } from './apps/coordinator/src/service';
   import { openFeatures } from './apps/router-node/src/features/worker';
   import { openObservationStore } from './apps/router-node/src/worker/observation-store';
-  import { serveStore } from '@secagg/host';
+  import { serveStore } from '@secagg/host/threads/store-thread';
   import { startRouterNode } from './apps/router-node/src/service';
-  import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol/internal';
+  import { coordinatorRole } from '@secagg/protocol/internal/core/coordinator/role';
+  import { memberRole } from '@secagg/protocol/internal/core/member/role';
+  import { routerRole } from '@secagg/protocol/internal/core/router/role';
 
   export { startCoordinator as coordinator, startRouterNode as 'router-node' };
   export const observations = (port, data) => serveStore(port, () => openObservationStore(data, openFeatures));

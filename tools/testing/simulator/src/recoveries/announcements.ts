@@ -1,8 +1,9 @@
 /** Checks the announcements of a coordinator across all of its databases and keys. */
 import { type ProxiedAnswer } from '@secagg/fixtures/proxy';
-import { hex } from '@secagg/protocol/internal';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type Signed } from '@secagg/schema';
-import { roundConfigMessage, workMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
+import { workMessage } from '@secagg/schema/internal/messages/work';
 import { type Exchange, Witness } from '@secagg/testbed/crashes/witness';
 
 /** Also reads the members' work, because a router does not poll for a number that it has already answered. */

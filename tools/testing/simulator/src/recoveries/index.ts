@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { count, type Counts } from '@secagg/sandbox/report';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { type Stage } from '../stage';
 import { PERIOD_MS, StatusFleet } from '../status/status-fleet';
 import { Operator } from './operator';

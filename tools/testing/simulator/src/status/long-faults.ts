@@ -1,6 +1,6 @@
 /** The faults that last for one period or more. The random faults in `../faults` are too brief to lose a period. */
-import { writeLedgerMarker } from '@secagg/host';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { writeLedgerMarker } from '@secagg/host/ledger-marker';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type Member, type StatusFleet } from './status-fleet';
 
 export type Repair = () => void | Promise<void>;

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Counts } from '@secagg/sandbox/report';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type Stage } from '../stage';
 import { TINY_BUDGET_RHO } from './long-faults';

@@ -1,7 +1,7 @@
 /** Runs a plan of traffic and faults, and applies the oracle to every node before and after each round. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Counts } from '@secagg/sandbox/report';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type Stage } from '../stage';
 import { type FaultKind, isNodeFault, NODE_FAULTS, type Repair } from './long-faults';

@@ -4,11 +4,14 @@ import { CoordinatorClient, RouterNodeClient, type RouterNodeStatus } from '@sec
 import { type FleetFiles } from '@secagg/fixtures/fleet';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
 import { type Counts } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
 import { SecaggError } from '@secagg/schema';
-import { GENERAL_TASK, HOUR_MS, MINUTE_MS, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal/layout/select-scores';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { type Machine } from '../platform/machine';
 import { createRecommendedFleet } from '../recommended-fleet';

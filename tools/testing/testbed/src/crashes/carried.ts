@@ -1,6 +1,6 @@
 /** Determines from the test's own record of its batches what a round with carried totals must contain. */
 import { type RoundConfig, signalKey } from '@secagg/schema';
-import { type CarriedValue } from '@secagg/schema/internal';
+import { type CarriedValue } from '@secagg/schema/internal/layout/spans';
 import { type Backlog, type Batch } from './backlog';
 import { getSlotKey, SHARED_PAIR } from './terms';
 

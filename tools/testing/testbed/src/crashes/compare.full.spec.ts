@@ -1,6 +1,6 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { differences } from './run-round';
 
 const fields = defaultFields({ latencyBoundSeconds: 4, unitsPerRequest: 65_536 });

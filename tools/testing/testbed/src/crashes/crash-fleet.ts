@@ -2,12 +2,14 @@
  * The keys and policies that the crash test and the simulator share. This class starts no services, because each of the
  * two runs them in its own way. The fleet has six or seven nodes, four of which form the committee.
  */
-import { type Forgery } from '@secagg/crypto/internal';
+import { type Forgery } from '@secagg/crypto/internal/verified-inputs/proof-system';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol/internal';
+import { clusterTerms } from '@secagg/protocol/internal/core/fleet/authority';
+import { type FleetDocuments } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type Identity } from '@secagg/protocol/internal/core/wire/documents';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { createAttributionTerms, createBasicLayout, createPrivacyTerms } from './policy';
 import {
   acceptsSignals,

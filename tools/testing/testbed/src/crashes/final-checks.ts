@@ -1,8 +1,9 @@
 /** Checks the invariants that must hold after all kills have stopped and the fleet has settled. */
 import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
-import { DAY_MS, unitsToRho } from '@secagg/dp-noise/internal';
-import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal/accountant/round-cost';
+import { DAY_MS } from '@secagg/dp-noise/internal/ledger/state';
+import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol/internal/core/round/privacy';
 import { checkObservations } from './check-observations';
 import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';

@@ -1,6 +1,8 @@
 /** Submits contributions from routers that the test itself controls. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type VerifiedRound, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { verifyEpoch } from '@secagg/protocol/internal/core/epoch/verified-epoch';
+import { verifyFleet } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { type VerifiedRound, verifyAnnouncement } from '@secagg/protocol/internal/core/round/verified-round';
 import { type Bytes, type OpenRound, type ProblemCode, SecaggError } from '@secagg/schema';
 import { retryUntil, type Fixture } from './fixture';
 

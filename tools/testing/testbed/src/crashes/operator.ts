@@ -1,6 +1,8 @@
 /** Operator requests to the coordinator, retried while the coordinator is being killed. */
 import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
-import { epochMessage, roundConfigMessage, type RoundOverrides } from '@secagg/schema/internal';
+import { epochMessage } from '@secagg/schema/internal/messages/epoch';
+import { type RoundOverrides } from '@secagg/schema/internal/messages/operator';
+import { roundConfigMessage } from '@secagg/schema/internal/messages/round';
 import { retryUntil, type Fixture } from './fixture';
 
 /** Setting up an epoch needs three members, which can crash or be unreachable repeatedly. */

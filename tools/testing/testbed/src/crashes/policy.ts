@@ -3,7 +3,8 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createRecommendedTerms } from '@secagg/fixtures/recommended';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout, type PairMinimum, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
 import { type FleetKind, fleetTerms } from './terms';
 
 export const MEASURES = ['success', 'latency'];

@@ -2,9 +2,13 @@
  * Sends the requests that operators and monitoring tools send, to reach their crash points. Responses are not checked.
  */
 import { request } from 'undici';
-import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol/internal';
+import { encodeEvidence } from '@secagg/protocol/internal/accountability/evidence/verify-evidence';
+import { issueCertificate } from '@secagg/protocol/internal/core/fleet/authority';
+import { askToEnrol, invite } from '@secagg/protocol/internal/core/fleet/enrolment';
+import { signDocument } from '@secagg/protocol/internal/core/wire/documents';
 import { type PartyId } from '@secagg/schema';
-import { enrolmentRequestMessage, receiptMessage } from '@secagg/schema/internal';
+import { enrolmentRequestMessage } from '@secagg/schema/internal/messages/fleet';
+import { receiptMessage } from '@secagg/schema/internal/messages/round';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type OpenApiDocument, listRoutes } from '@secagg/fixtures/operations';
 import { type Fixture } from './fixture';

@@ -1,16 +1,16 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
-import { domainHash, WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
+import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import { auditTranscript } from '@secagg/protocol';
-import {
-  auditFiles,
-  hex,
-  type OpenedRound,
-  publishedResult,
-  screenResult,
-  splitTranscript,
-} from '@secagg/protocol/internal';
+import { auditFiles, splitTranscript } from '@secagg/protocol/internal/auditor/transcript-files';
+import { type OpenedRound } from '@secagg/protocol/internal/core/result/audited-round';
+import { publishedResult } from '@secagg/protocol/internal/core/result/published-result';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
+import { screenResult } from '@secagg/protocol/internal/local/screen-result';
 import { type RoundConfig, type RoundStatus, SecaggError, type Transcript } from '@secagg/schema';
-import { encodeCanonical, findPresence, isClosed, voteBodyMessage } from '@secagg/schema/internal';
+import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
+import { findPresence, isClosed } from '@secagg/schema/internal/layout/presence';
+import { voteBodyMessage } from '@secagg/schema/internal/messages/round';
 import { QUORUM } from './crash-fleet';
 import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 

@@ -7,9 +7,11 @@ import {
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
-import { GENERAL_TASK, type RoundOverrides } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type RoundOverrides } from '@secagg/schema/internal/messages/operator';
 import { type PublishedResult } from '@secagg/protocol';
-import { buildContribution, listEligibleRouters } from '@secagg/protocol/internal';
+import { listEligibleRouters } from '@secagg/protocol/internal/core/fleet/fleet-view';
+import { buildContribution } from '@secagg/protocol/internal/core/router/contribute';
 import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';

@@ -1,6 +1,7 @@
 /** Round parameters for the crash tests. */
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import { GENERAL_TASK, type PairMinimum } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type PairMinimum } from '@secagg/schema/internal/layout/signed-pairs';
 
 /**
  * The kinds of test fleet:

@@ -1,13 +1,14 @@
-import { decisionHash, getOpeningHash } from '@secagg/protocol/internal';
+import { decisionHash } from '@secagg/protocol/internal/core/round/decision';
+import { getOpeningHash } from '@secagg/protocol/internal/core/round/openings';
 import { type Signed } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   type Answer,
   answerBodyMessage,
   answerMessage,
   receiptMessage,
-  signedMessage,
   voteMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
 import { Witness } from './witness';
 
 const digest = new Uint8Array(32).fill(1);

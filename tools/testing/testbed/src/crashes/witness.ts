@@ -4,22 +4,23 @@
  */
 import { createHash } from 'node:crypto';
 import { type ProxiedAnswer, type ProxiedRequest } from '@secagg/fixtures/proxy';
-import { decisionHash, getOpeningHash, hex } from '@secagg/protocol/internal';
+import { decisionHash } from '@secagg/protocol/internal/core/round/decision';
+import { getOpeningHash } from '@secagg/protocol/internal/core/round/openings';
+import { hex } from '@secagg/protocol/internal/core/wire/documents';
 import { type RoundConfig } from '@secagg/schema';
+import { epochSignatureMessage, seatMessage } from '@secagg/schema/internal/messages/epoch';
+import { signedMessage } from '@secagg/schema/internal/messages/fields';
 import {
   answerBodyMessage,
   answerMessage,
   contributionMessage,
-  epochSignatureMessage,
   headerMessage,
-  openRoundMessage,
   receiptMessage,
   reportMessage,
   roundConfigMessage,
-  seatMessage,
-  signedMessage,
   voteMessage,
-} from '@secagg/schema/internal';
+} from '@secagg/schema/internal/messages/round';
+import { openRoundMessage } from '@secagg/schema/internal/messages/work';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 

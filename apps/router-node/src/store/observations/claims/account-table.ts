@@ -4,7 +4,7 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import { DAY_MS, MAX_ROUNDS } from '../../retention-limits';
 import { type Outcomes } from './outcomes';
 import { type ClaimedPeriod, PERIOD_STEPS, type PeriodTable } from './periods';

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { Database } from '@secagg/journal/sqlite';
 import { unsealed } from '@secagg/node-feature/sealed-rows';
-import { roundKey } from '@secagg/protocol/internal';
+import { roundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RoundConfig } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, DAY_MS, splitTotals } from '@secagg/schema/internal';
+import { splitTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { observationMigrations } from '../observation-migrations';
 import { CarriedTotals } from './carried-totals';
 import { type ClaimOutcome } from './claims';

@@ -5,18 +5,13 @@
  */
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { roundKey as getRoundKey } from '@secagg/protocol/internal';
+import { roundKey as getRoundKey } from '@secagg/protocol/internal/core/round/verified-round';
 import { type RoundConfig } from '@secagg/schema';
-import {
-  type Carried,
-  type KeyedLayout,
-  listSpentValues,
-  MAX_CARRIED_ROUNDS,
-  MAX_CARRY_MS,
-  nameFields,
-  omitSpentValues,
-  type RetainedTotals,
-} from '@secagg/schema/internal';
+import { omitSpentValues, type RetainedTotals } from '@secagg/schema/internal/layout/carried-totals';
+import { nameFields } from '@secagg/schema/internal/layout/fields';
+import { type KeyedLayout } from '@secagg/schema/internal/layout/presence';
+import { listSpentValues, MAX_CARRY_MS } from '@secagg/schema/internal/layout/spans';
+import { type Carried, MAX_CARRIED_ROUNDS } from '@secagg/schema/internal/messages/carried';
 import { type ClaimOutcome } from './claims';
 
 /** The verified sums of a round that included this node. */

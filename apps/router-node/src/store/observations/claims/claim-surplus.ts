@@ -4,7 +4,7 @@
  * A retry claims both the rows of the aborted round and those that have arrived since. Its send slot has no time to
  * evict the surplus first. If the surplus remained, every further abort would make the next retry slower.
  */
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTables } from '../observation-tables';
 import { CHUNK } from '../rows/observations';
 

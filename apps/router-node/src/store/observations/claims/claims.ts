@@ -9,7 +9,7 @@
  * the claim's column `unmarked_keys` is not null.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { ensure } from '@secagg/protocol/internal';
+import { ensure } from '@secagg/protocol/internal/core/checks/check';
 import { type Discards } from '../sample/discards';
 import { type LocalSignalTable } from '../signals/local-signal';
 import { type IdRange, type ObservationTable } from '../rows/observations';

@@ -2,9 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Database } from '@secagg/journal/sqlite';
 import { type RoundFacts } from '@secagg/node-feature/pair-draw/ledger';
-import { checkMark } from '@secagg/protocol/internal';
+import { checkMark } from '@secagg/protocol/internal/core/router/mark';
 import { type RoundConfig } from '@secagg/schema';
-import { GENERAL_TASK, type SignedLayout, splitKey } from '@secagg/schema/internal';
+import { GENERAL_TASK } from '@secagg/schema/internal/layout/general-task';
+import { type SignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { splitKey } from '@secagg/schema/internal/signal/split-key';
 import { isRoutineExpiry } from '../../../conditions/period-problems';
 
 /** Signals are dated to this fraction of the shortest period, which limits the number of rows. */

@@ -7,7 +7,8 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { SecaggError } from '@secagg/schema';
-import { DAY_MS, HOUR_MS, MAX_SIGNAL_SKEW_MS as MAX_SKEW_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { MAX_SIGNAL_SKEW_MS as MAX_SKEW_MS } from '@secagg/schema/internal/signal/declarations';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal/time-units';
 import { type PeriodTable } from '../claims/periods';
 import { type RequesterHash } from '../rows/requester-hash';
 

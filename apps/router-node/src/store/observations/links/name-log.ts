@@ -8,7 +8,7 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId } from '@secagg/node-feature/sealed-rows';
-import { clamp } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
 import { IdFilter } from './id-filter';
 import { FORMAT_MARKER } from './name-hasher';
 import { NameIndex } from './name-index';

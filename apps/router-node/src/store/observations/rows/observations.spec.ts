@@ -5,7 +5,7 @@ import { claim, settleClaim } from '../../../../test/support/stored-observations
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type RoundConfig } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { chooseData } from '../../../worker/rounds/choose-data';
 import { OBSERVATIONS_FILE } from '../observation-migrations';
 import { type ObservationTables, openObservationTables } from '../observation-tables';

@@ -1,7 +1,7 @@
 import { aliasedKey, type Aliases, type AliasRules, createAliases } from '@secagg/gateway-formats/aliases';
 import { type Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type ObservationTable, type PairName } from './observations';
 import { type PlaceTable } from '../sample/place-table';
 import { type ReportedRequests } from '../links/reported-requests';

@@ -4,7 +4,7 @@
  * the rows of earlier runs. Like the account, it may be used only for the status.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Outcome } from '../claims/outcomes';
 import { type PairBuckets } from '../sample/pair-buckets';
 

@@ -1,5 +1,6 @@
 /** The keyed hash that replaces the ids of requesters, callers and requests before they are stored. */
-import { createTextHmac, hkdfExpand, hkdfExtract } from '@secagg/crypto/internal';
+import { hkdfExpand, hkdfExtract } from '@secagg/crypto/internal/hkdf';
+import { createTextHmac } from '@secagg/crypto/internal/text-hmac';
 
 const INFO = new TextEncoder().encode('secagg/v1/requester-id');
 const KEY_BYTES = 32;

@@ -4,7 +4,9 @@
  */
 import { createHmac } from 'node:crypto';
 import { type AtRest, wipe } from '@secagg/crypto';
-import { exitCodes, failpoint, HostFault, STANDALONE_ID, type StoreKey } from '@secagg/host';
+import { failpoint } from '@secagg/host/failpoint';
+import { exitCodes, HostFault } from '@secagg/host/faults';
+import { STANDALONE_ID, type StoreKey } from '@secagg/host/identity-file';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { type RowSeal, SEALED_TABLES, type SealedTable, unsealed } from '@secagg/node-feature/sealed-rows';
 import { type RandomBytes, SecaggError } from '@secagg/schema';

@@ -8,7 +8,8 @@ import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
-import { isSignalKey, isWatchKey, joinKey } from '@secagg/schema/internal';
+import { isSignalKey, joinKey } from '@secagg/schema/internal/signal/key';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { IS_UNCLAIMED, LAST_CLAIMED_ID } from './waiting-rows';
 
 const IS_WAITING = 'taken_by IS NULL AND served_key IS NOT NULL';

@@ -1,6 +1,7 @@
 /** Lists and counts the observations for sampling and for the account. It never reads a row's values. */
 import { type Database } from '@secagg/journal/sqlite';
-import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
+import { type DrawnRow } from '@secagg/schema/internal/layout/select-rows';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { IS_COMPARISON } from '../sample/draws';
 
 export interface ReadyObservation {

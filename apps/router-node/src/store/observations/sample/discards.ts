@@ -1,6 +1,6 @@
 /** Removes requests from the sample, and counts those that it had no space for. All writes join the caller's transaction. */
 import { type Database } from '@secagg/journal/sqlite';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type AccountTable } from '../claims/account-table';
 import { type ArrivalCount, type ObservationTable } from '../rows/observations';
 import { type PairBuckets } from './pair-buckets';

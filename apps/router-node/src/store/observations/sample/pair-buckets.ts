@@ -8,7 +8,9 @@
  */
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database } from '@secagg/journal/sqlite';
-import { type DrawnRow, isWatchKey, listSignedKeys, type SignedPairs, trimLargest } from '@secagg/schema/internal';
+import { type DrawnRow, trimLargest } from '@secagg/schema/internal/layout/select-rows';
+import { listSignedKeys, type SignedPairs } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 
 /** All names outside the signed lists share this bucket, so that inventing names gains no space. */
 const UNLISTED = '';

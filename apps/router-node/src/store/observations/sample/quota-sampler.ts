@@ -6,7 +6,10 @@
  * A round reads only those places, so the time at which the others are trimmed and evicted has no effect. That holds
  * because a place's rank never falls unless all higher places have been trimmed first.
  */
-import { isWatchKey, type PairQuota, selectLowest, WATCHED_PAIR_QUOTA } from '@secagg/schema/internal';
+import { type PairQuota } from '@secagg/schema/internal/layout/quotas';
+import { selectLowest } from '@secagg/schema/internal/layout/select-rows';
+import { WATCHED_PAIR_QUOTA } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Discards } from './discards';
 import { CHUNK, type ObservationTable } from '../rows/observations';
 import { type PairBuckets } from './pair-buckets';

@@ -1,4 +1,4 @@
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { RowAdder } from '../../../worker/ingest/row-adder';
 import { type ObservationTables, openObservationTables } from '../observation-tables';

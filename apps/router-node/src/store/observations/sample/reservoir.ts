@@ -12,7 +12,7 @@
  * all rows down would let each request change every other request's weight.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { type DrawnRow } from '@secagg/schema/internal';
+import { type DrawnRow } from '@secagg/schema/internal/layout/select-rows';
 import { type Discards } from './discards';
 import { CHUNK, type ObservationTable, type StoredRow } from '../rows/observations';
 import { type PairBuckets } from './pair-buckets';

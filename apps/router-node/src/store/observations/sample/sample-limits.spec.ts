@@ -1,4 +1,4 @@
-import { ROWS_PER_NODE } from '@secagg/schema/internal';
+import { ROWS_PER_NODE } from '@secagg/schema/internal/layout/signed-pairs';
 import { countRetainedRows, getSampleLimits } from './sample-limits';
 
 describe('with the limits that join writes', () => {

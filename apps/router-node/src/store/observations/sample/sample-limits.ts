@@ -5,7 +5,8 @@
  * therefore evicts a third of its rows, up to 100,000, over several commits. A round ignores every row that an eviction
  * would remove, so its selection does not depend on the eviction's progress.
  */
-import { clamp, type OwnLimits } from '@secagg/schema/internal';
+import { clamp } from '@secagg/schema/internal/clamp';
+import { type OwnLimits } from '@secagg/schema/internal/layout/quotas';
 
 export interface SampleLimits {
   readonly maxObservations: number;

@@ -2,13 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
-import {
-  findPairQuota,
-  isWatchKey,
-  type OwnLimits,
-  type SignedPairs,
-  WATCHED_PAIR_QUOTA,
-} from '@secagg/schema/internal';
+import { type OwnLimits } from '@secagg/schema/internal/layout/quotas';
+import { findPairQuota, type SignedPairs, WATCHED_PAIR_QUOTA } from '@secagg/schema/internal/layout/signed-pairs';
+import { isWatchKey } from '@secagg/schema/internal/signal/watch-keys';
 import { type Catalogue } from './catalogue';
 import { type Claims } from '../claims/claims';
 import { type Discards } from './discards';

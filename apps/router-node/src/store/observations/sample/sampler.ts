@@ -2,7 +2,7 @@
  * Declares what the store requires of its two kinds of sample. In a `Reservoir`, all pairs share one limit. In a
  * `QuotaSampler`, each pair has places of its own. `Sample` selects the kind that the policy requires.
  */
-import { type PairQuota } from '@secagg/schema/internal';
+import { type PairQuota } from '@secagg/schema/internal/layout/quotas';
 import { type StoredRow } from '../rows/observations';
 
 /** The reports that one call has added to the store. */

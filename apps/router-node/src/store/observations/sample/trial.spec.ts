@@ -1,7 +1,7 @@
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { defaultFields } from '@secagg/schema/internal/stored-rounds/unsigned-fields';
 import { sumsIn } from '../../../../test/support/own-sums';
 import { openRoutingTables, type RoutingTables } from '../../../../test/support/routing-tables';
 import { settleClaim } from '../../../../test/support/stored-observations';

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type RequestSignal } from '@secagg/schema';
-import { compareKeys, MAX_SIGNAL_SKEW_MS } from '@secagg/schema/internal';
+import { MAX_SIGNAL_SKEW_MS } from '@secagg/schema/internal/signal/declarations';
+import { compareKeys } from '@secagg/schema/internal/signal/key';
 import { MAX_REMEMBERED_SIGNALS } from '../../retention-limits';
 import { type SignalRecords } from './signal-records';
 

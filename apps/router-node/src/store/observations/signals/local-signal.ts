@@ -9,17 +9,11 @@ import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type RequestSignal } from '@secagg/schema';
-import {
-  addTotals,
-  type PreviousSignal,
-  selectPairs,
-  type SignalLayout,
-  type SignalReport,
-  type SignalTotals,
-  sumPairs,
-  sumRequestSignal,
-  sumRouterSignal,
-} from '@secagg/schema/internal';
+import { selectPairs, type SignalReport } from '@secagg/schema/internal/layout/signal-report';
+import { type SignalLayout } from '@secagg/schema/internal/layout/signal-tally';
+import { type PreviousSignal } from '@secagg/schema/internal/signal/declarations';
+import { addTotals, type SignalTotals, sumPairs, sumRequestSignal } from '@secagg/schema/internal/signal/totals';
+import { sumRouterSignal } from '@secagg/schema/internal/stored-rounds/router-signal';
 import { AcceptedSignals } from './accepted-signals';
 import { type PeriodTable, PERIOD_STEPS } from '../claims/periods';
 import { SignalRecords } from './signal-records';

@@ -1,7 +1,7 @@
 /** Stores the vectors that were submitted to this node. At most one waits for a round; the others are claimed. */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { vectorFromBytes, vectorToBytes } from '@secagg/schema/internal';
+import { vectorFromBytes, vectorToBytes } from '@secagg/schema/internal/layout/vector';
 
 export interface LocalVector {
   /** The vector is meant for the first round above this number that has a result. */

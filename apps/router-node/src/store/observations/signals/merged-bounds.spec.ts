@@ -1,5 +1,7 @@
 /** If signals declare different bounds, the largest must apply, whatever the order in which they arrive. */
-import { BOUNDED_MEASURES, createSignedLayout, type SignalTotals, sumRequestSignal } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { BOUNDED_MEASURES } from '@secagg/schema/internal/signal/measures';
+import { type SignalTotals, sumRequestSignal } from '@secagg/schema/internal/signal/totals';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { type LocalSignalTable } from './local-signal';
 import { openObservationTables } from '../observation-tables';

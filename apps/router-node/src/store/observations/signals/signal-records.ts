@@ -1,7 +1,8 @@
 /** Stores what happened to precomputed signals, so that the status and the results still report it after a restart. */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { DAY_MS, type SignalReport, type SignalWarning } from '@secagg/schema/internal';
+import { type SignalReport, type SignalWarning } from '@secagg/schema/internal/layout/signal-report';
+import { DAY_MS } from '@secagg/schema/internal/time-units';
 import { MAX_SIGNAL_REPORTS } from '../../retention-limits';
 
 interface Records {

@@ -1,7 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { addTotals, createSignedLayout, HOUR_MS, type SignalTotals } from '@secagg/schema/internal';
+import { createSignedLayout } from '@secagg/schema/internal/layout/signed-layout';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
+import { HOUR_MS } from '@secagg/schema/internal/time-units';
 import * as fc from 'fast-check';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { acceptSignal } from '../../../worker/signals/accept-signal';

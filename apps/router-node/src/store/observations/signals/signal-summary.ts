@@ -2,7 +2,7 @@
  * Caches the sums of the older waiting rows of signals. With periods, a node stores 60 rows per period, so reading them
  * all would make each signal cost more than the one before.
  */
-import { addTotals, type SignalTotals } from '@secagg/schema/internal';
+import { addTotals, type SignalTotals } from '@secagg/schema/internal/signal/totals';
 
 /** The totals of the rows that arrived in one span of time, and that the same catalogue did not list. */
 export interface SignalGroup extends SignalTotals {

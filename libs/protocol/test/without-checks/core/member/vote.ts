@@ -1,6 +1,7 @@
 /** With `abort.signed` disabled, a member accepts unsigned abort requests. */
 import { type AbortReason } from '@secagg/schema';
-import { abortRequestMessage, type WorkItem } from '@secagg/schema/internal';
+import { abortRequestMessage } from '@secagg/schema/internal/messages/round';
+import { type WorkItem } from '@secagg/schema/internal/messages/work';
 import { ensure, openUnder, reject, under } from '../../../../src/core/checks/check';
 import { checkInRound, getCoordinator } from '../../../../src/core/round/statements';
 import { type VerifiedRound } from '../../../../src/core/round/verified-round';

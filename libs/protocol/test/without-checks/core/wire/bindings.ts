@@ -2,7 +2,9 @@
  * With `box.bound` or `pad.bound` disabled, boxes or keystreams use these constants instead of the round and router.
  */
 import { wipe } from '@secagg/crypto';
-import { domainMessage, openBoxPlaintext, padContext, seedsFromPlaintext } from '@secagg/crypto/internal';
+import { padContext } from '@secagg/crypto/internal/pad/keystream';
+import { openBoxPlaintext, seedsFromPlaintext } from '@secagg/crypto/internal/replication/seeds';
+import { domainMessage } from '@secagg/crypto/internal/transcript/hashing';
 import {
   type Bytes,
   type MemberIndex,

@@ -1,5 +1,5 @@
 /** With `sum.recomputed` disabled, the published sum is trusted. */
-import { WordSum } from '@secagg/crypto/internal';
+import { WordSum } from '@secagg/crypto/internal/pad/words';
 import { SecaggError, type Transcript } from '@secagg/schema';
 import { sameBytes } from '../../../../src/core/wire/documents';
 import { isSwitchedOff } from '../../../support/disabled-checks';
