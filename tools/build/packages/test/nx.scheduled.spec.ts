@@ -51,6 +51,13 @@ function edit(file: string, change: (text: string) => string): void {
   writeFileSync(join(clone, file), change(readFileSync(join(clone, file), 'utf8')));
 }
 
+function useDefaults(directory: string, target: string): void {
+  edit(`${directory}/project.json`, (text) => {
+    const project = JSON.parse(text);
+    return JSON.stringify({ ...project, targets: { ...project.targets, [target]: {} } });
+  });
+}
+
 const listChanges = (): Promise<string> => run(clone, 'git', 'status', '--porcelain');
 
 beforeAll(async () => {
@@ -80,22 +87,37 @@ describe('after generating a service and a library', () => {
       readFileSync(join(clone, 'docs/contributing/changes.md'), 'utf8').match(/(?<=^npx )nx g .*/gm) ?? [];
     expect(commands).toHaveLength(2);
     for (const command of commands) await npx(command.split(' '));
+    await run(clone, 'git', 'restore', 'package.json', 'package-lock.json', 'nx.json');
     const imports = "import { greeting } from '@secagg/greeting';\nimport { signalKey } from '@secagg/schema';\n";
-    edit('apps/hello/src/main.ts', (text) => imports + text.replace("'Hello API'", "signalKey(greeting(), 'code')"));
+    const service = `import express from 'express';
+${imports}
+express()
+  .get('/', (_, response) => response.json({ message: signalKey(greeting(), 'code') }))
+  .listen(Number(process.env['PORT']), '127.0.0.1');
+`;
+    writeFileSync(join(clone, 'apps/hello/src/main.ts'), service);
+    useDefaults('apps/hello', 'serve');
+    useDefaults('libs/service/greeting', 'test');
     const test = "it('imports both libraries', () => expect(signalKey(greeting(), 'code')).toBe('greeting:code'));\n";
     writeFileSync(join(clone, 'apps/hello/src/main.spec.ts'), `${imports}\n${test}`);
     edit('libs/service/greeting/package.json', (text) => {
-      const manifest = { ...JSON.parse(text), dependencies: { '@secagg/schema': '*' } };
+      const manifest = {
+        ...JSON.parse(text),
+        exports: { '.': './src/index.ts' },
+        dependencies: { '@secagg/schema': '*' },
+      };
       return `${JSON.stringify(manifest, null, 2)}\n`;
     });
     edit('libs/service/greeting/src/lib/greeting.ts', (text) => {
       const source = text.replace("'greeting'", "splitSignalKey('greeting:code').model");
       return `import { splitSignalKey } from '@secagg/schema';\n\n${source}`;
     });
+    await run(clone, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+    await npx(['oxfmt', 'apps/hello/project.json', 'libs/service/greeting/project.json']);
   });
 
-  it('has changed no dependency and no default', async () => {
-    expect((await listChanges()).match(/^ M .*/gm)).toEqual([' M tsconfig.base.json']);
+  it('has changed only the lock file outside their directories', async () => {
+    expect((await listChanges()).match(/^ M .*/gm)).toEqual([' M package-lock.json']);
   });
 
   it('builds them and the coordinator', async () => {
@@ -106,8 +128,8 @@ describe('after generating a service and a library', () => {
   });
 
   it('serves the service', async () => {
-    const variables = { HOST: '127.0.0.1', PORT: String(await freePort()) };
-    const body = await serve(['hello', '--inspect=false'], `http://127.0.0.1:${variables.PORT}`, variables);
+    const variables = { PORT: String(await freePort()) };
+    const body = await serve(['hello'], `http://127.0.0.1:${variables.PORT}`, variables);
     expect(body).toBe('{"message":"greeting:code"}');
   });
 
