@@ -37,7 +37,9 @@ function mockKeySources(module: string, ...names: string[]): object {
     };
   return { ...actual, ...Object.fromEntries(names.map((name) => [name, record(name)])) };
 }
-jest.mock('@secagg/crypto', () => mockKeySources('@secagg/crypto', 'generateIdentityKey'));
+jest.mock('@secagg/crypto/internal/identity', () =>
+  mockKeySources('@secagg/crypto/internal/identity', 'generateIdentityKey'),
+);
 jest.mock('@secagg/crypto/internal/at-rest', () =>
   mockKeySources('@secagg/crypto/internal/at-rest', 'openIdentityKey'),
 );

@@ -21,8 +21,7 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentityKey } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { generateIdentityKey, identityPublicKey } from '@secagg/crypto/internal/identity';
 import { renameDurably } from '@secagg/host/disk';
 import { systemRandom } from '@secagg/host/identity-file';
 import { decodeAuthorityKey } from '@secagg/protocol/internal/auditor/authority-key';

@@ -1,7 +1,7 @@
 /** Helpers that make requests to a service and then close the connection. */
 import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
 import { parseServiceUrl } from '@secagg/coordinator-api/http/service-url';
-import { wipe } from '@secagg/crypto';
+import { wipe } from '@secagg/crypto/internal/wipe';
 import { readCoordinatorTrust } from '@secagg/host/installed-ca';
 import { readTokenFile } from '@secagg/host/key-file';
 import { type TypedOption } from '@secagg/host/typed-command';

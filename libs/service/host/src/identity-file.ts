@@ -1,8 +1,14 @@
 /** A party's signing key, as loaded from its identity file. */
 import { existsSync, statSync } from 'node:fs';
 import { randomFillSync } from 'node:crypto';
-import { type AtRest, atRest, wipe } from '@secagg/crypto';
-import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal/at-rest';
+import {
+  atRest,
+  type AtRest,
+  openIdentityKey,
+  sealedIdentityLength,
+  sealIdentityKey,
+} from '@secagg/crypto/internal/at-rest';
+import { wipe } from '@secagg/crypto/internal/wipe';
 import { type PartyId } from '@secagg/schema';
 import { decodeHexKey } from '@secagg/schema/internal/key-text';
 import { unlessRefused } from '@secagg/schema/internal/problems';

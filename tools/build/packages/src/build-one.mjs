@@ -1,4 +1,7 @@
-/** Builds one published library into dist/packages, with its type declarations. `nx build LIBRARY` runs this script. */
+/**
+ * Builds one published library into dist/packages, with its type declarations. `nx build LIBRARY` runs this script.
+ * Nx does not cache the result, because it also depends on what the library's dependents import.
+ */
 import { libraries } from '../../published-libraries.cjs';
 import { buildWithTypes } from './library.mjs';
 

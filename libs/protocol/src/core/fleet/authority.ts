@@ -3,7 +3,7 @@
  * (docs/design/protocol.md, "Fleet documents" and "Epochs"). The functions in this file are pure, so the CLI, the demo
  * and the tests all create fleets the same way.
  */
-import { generateIdentityKey, signMessage } from '@secagg/crypto';
+import { generateIdentityKey, signMessage } from '@secagg/crypto/internal/identity';
 import { tolerance } from '@secagg/crypto/internal/replication/committee';
 import {
   type Bytes,

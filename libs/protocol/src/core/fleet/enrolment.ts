@@ -3,8 +3,7 @@
  * (docs/design/protocol.md, "Enrolment"). The coordinator only relays requests. The authority verifies them again
  * before signing the roster.
  */
-import { generateIdentityKey, signMessage, verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { generateIdentityKey, identityPublicKey, signMessage, verifyMessage } from '@secagg/crypto/internal/identity';
 import {
   type Bytes,
   type Certificate,

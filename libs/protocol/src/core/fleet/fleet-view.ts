@@ -1,6 +1,5 @@
 /** The policy and roster, as signed by the authority (docs/design/protocol.md, "Fleet documents"). */
-import { verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { identityPublicKey, verifyMessage } from '@secagg/crypto/internal/identity';
 import { domainHash } from '@secagg/crypto/internal/transcript/hashing';
 import {
   type Bytes,

@@ -5,8 +5,7 @@
  * signature has its own header, because a proxy may need `Authorization`. It has no nonce, because that would cost a
  * database write for each poll.
  */
-import { type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto';
-import { identityPublicKey } from '@secagg/crypto/internal/identity';
+import { identityPublicKey, type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto/internal/identity';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
 import { encodeCanonical } from '@secagg/schema/internal/codec/canonical-cbor';
 import { type ReadProof, readProofMessage } from '@secagg/schema/internal/messages/read-proof';

@@ -1,5 +1,5 @@
 /** Signs and verifies documents, each under the signature domain of its type and fleet. */
-import { signMessage, verifyMessage } from '@secagg/crypto';
+import { signMessage, verifyMessage } from '@secagg/crypto/internal/identity';
 import { type Bytes, type Message, type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal/bytes';
 
