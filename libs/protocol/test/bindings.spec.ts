@@ -1,7 +1,7 @@
 /**
  * Alters every input of each digest, signature and associated data (docs/design/protocol.md, "Encodings").
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { readdirSync, readFileSync } from 'node:fs';
 import { generateIdentityKey, sealingSuite, verifyMessage } from '@secagg/crypto';
 import { holds } from '@secagg/crypto/internal/replication/committee';
