@@ -31,8 +31,8 @@ export function withoutChecks(...directories: (readonly [source: string, doubles
   return {
     name: 'without-checks',
     setup: ({ onResolve, onLoad }) => {
-      onResolve({ filter: /^\.{1,2}\// }, ({ path, resolveDir, importer, namespace }) => {
-        const module = `${join(resolveDir, path)}.ts`;
+      onResolve({ filter: /^(\.{1,2}|@secagg\/protocol\/internal)\// }, ({ path, resolveDir, importer, namespace }) => {
+        const module = path.startsWith('.') ? `${join(resolveDir, path)}.ts` : require.resolve(path);
         const double = doubles.get(module);
         const isOwn = double === undefined || double === importer || namespace === 'without-checks';
         return isOwn ? undefined : { path: module, namespace: 'without-checks' };
