@@ -5,7 +5,7 @@ import { readText, root, trackedFiles } from './tree';
 
 const CASES = [
   ['apps/coordinator/src/service.ts', '@secagg/priors', true],
-  ['apps/coordinator/page/src/main.tsx', '@secagg/comparison', true],
+  ['apps/coordinator/page/src/main.tsx', '@secagg/comparison/budget', true],
   ['apps/router-node/src/rounds/participant.ts', '@secagg/routing/internal/health', true],
   ['apps/router-node/src/rounds/participant.ts', '../features/main', true],
   ['apps/router-node/page/src/fleet-panels.tsx', './features/advice-panel', true],
