@@ -66,7 +66,7 @@ export async function bundlePrograms(workspace: string, outfile: string, patches
     platform: 'node',
     format: 'cjs',
     target: 'node26',
-    external: listRegistryPackages(workspace),
+    external: [...listRegistryPackages(workspace), 'simulator/hooks'],
     tsconfig: join(workspace, 'tsconfig.base.json'),
     // The services look for their worker script and dashboard next to this URL. The simulation needs neither file.
     define: { 'import.meta.url': JSON.stringify(pathToFileURL(outfile).href) },
