@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
-import { listRegistryPackages } from '@secagg/test-support/packages';
+import manifest from '../../package.json' with { type: 'json' };
 import { root } from './declarations.mjs';
 
 export const NODE_BUNDLE = {
@@ -18,7 +18,8 @@ export const NODE_BUNDLE = {
 /** The options for code that runs in the workspace. It needs `require`, with which the testbed locates its preloads. */
 export const TOOL_BUNDLE = {
   ...NODE_BUNDLE,
-  external: listRegistryPackages(root),
+  // `packages: 'external'` would also exclude the workspace's libraries.
+  external: Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies, ...manifest.devDependencies }),
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
 };
 
