@@ -1,7 +1,7 @@
 // To use the library, start with `createSecureAggregationKeys` and the two aggregator classes.
 //
 // To read the protocol, start with its roles in `core/router`, `core/coordinator` and `core/member`. The auditor is in
-// `auditor`. The classes in `local` wrap those roles, whereas the services import them directly.
+// `auditor`. The classes in `local` wrap those roles, whereas the services import the roles directly.
 export { createSecureAggregationKeys, type SecureAggregationKeys } from './local/secure-aggregation-keys';
 export { type SecureAggregationOptions } from './local/secure-aggregation-options';
 export {
